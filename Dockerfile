@@ -16,9 +16,9 @@ COPY docs docs
 COPY examples examples
 COPY charts charts
 COPY test test
-# Without the other sources, the program runs its build (src/cli/build/inputs.js)
-RUN node src/cli/build/main.js && mkdir /program \
-  && cp -r --parents package.json LICENSE dist src/cli/*.js src/cli/build/inputs.js src/ports/node/*.js /program
+# Without the other sources, the program runs its build (src/cli/build-inputs.js)
+RUN node scripts/build/main.js && mkdir /program \
+  && cp -r --parents package.json LICENSE dist src/cli/*.js src/cli/build-inputs.js src/core/ports/node/*.js /program
 
 # Its program is linked statically, and so also runs on Debian
 FROM nats:2.15.3-alpine AS nats
@@ -31,7 +31,7 @@ RUN mkdir -p /etc/ssl/certs && node -p "tls.rootCertificates.join(os.EOL)" >/etc
 COPY --from=build --chown=node:node /program /promhive
 # For a hive that runs NATS itself
 COPY --from=nats /nats-server /promhive/nats-server
-COPY src/cli/build/notices/nats-server.txt /promhive/nats-server.LICENSE
+COPY scripts/build/notices/nats-server.txt /promhive/nats-server.LICENSE
 COPY --chown=node:node examples /promhive/examples
 COPY docs/migration.md /promhive/docs/
 COPY image /promhive/image

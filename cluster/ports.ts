@@ -3,7 +3,7 @@
  * (nats/) and the simulator (simulated/). test/conformance/{bus,log,shared-log,table}.ts is the contract; nothing else
  * is promised. Delivery is asynchronous in every adapter.
  */
-import type { Offset, ShardId } from '../src/model/ids.ts'
+import type { Offset, ShardId } from '../src/core/model/ids.ts'
 
 /**
  * Publish/subscribe and request/response. Subjects are dot-separated words; `*` matches one word, a final `>` one or

@@ -1,6 +1,6 @@
 // Carries a LogReadFailure in an error: Log adapters throw it from `read`, and readers extract the failure with
 // `readFailureOf`.
-import { PromhiveError, type ErrorCode } from '../src/base/errors.ts'
+import { PromhiveError, type ErrorCode } from '../src/core/base/errors.ts'
 import type { LogReadFailure } from './ports.ts'
 
 const codes: Readonly<Record<LogReadFailure['kind'], ErrorCode>> = {

@@ -2,7 +2,7 @@
 // has lost records: an append then gets an offset that was already used. Readers past that offset would miss the new
 // record, so the append counts as `ambiguous` until the log is restarted.
 import type { AppendOutcome } from './ports.ts'
-import type { Offset, ShardId } from '../src/model/ids.ts'
+import type { Offset, ShardId } from '../src/core/model/ids.ts'
 
 type Known = {
   /** The offset of the oldest record that has not been trimmed. */

@@ -2,7 +2,7 @@
 // the integer 0, and PromQL tells them apart, for example in the sum of a histogram. Here −0 is written as an ordinary
 // float, which every decoder reads.
 import { addExtension, Packr } from 'msgpackr/pack'
-import { freeColumn } from '../src/base/short-lived-columns.ts'
+import { freeColumn } from '../src/core/base/short-lived-columns.ts'
 
 export type Msgpack = Readonly<{ pack(value: unknown): Uint8Array; unpack(bytes: Uint8Array): unknown }>
 

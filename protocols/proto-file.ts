@@ -1,7 +1,7 @@
 // Protobuf messages for paths that are not hot: protobufjs encodes and decodes them from their definitions. It makes an
 // object for each message and each 64-bit number, so code that handles samples uses remote/protobuf.ts instead.
 import protobuf, { type Root } from 'protobufjs'
-import { messageOf, PromhiveError } from '../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../src/core/base/errors.ts'
 
 /** A decoded 64-bit integer. */
 export type Int64 = Readonly<{ toBigInt(): bigint }>

@@ -13,16 +13,16 @@ import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.
 import { holdMsMax, type NotificationHold } from '../../cluster/shared-state/rejoin.ts'
 import { gossipGauges } from '../../cluster/gossip/metrics.ts'
 import { newName } from '../../cluster/gossip/peer.ts'
-import type { DurableAlerts } from '../../src/alerting/alerts/durable-alerts.ts'
-import { confirmationMsMax } from '../../src/alerting/notifying/unconfirmed.ts'
-import { lonePeer, type Member, type Peer } from '../../src/alerting/shared-state.ts'
-import type { GossipedState } from '../../src/alerting/state-options.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricsRegistry } from '../../src/base/metrics.ts'
-import { compareText } from '../../src/model/labels.ts'
-import { untilSecond, type Clock, type Timer } from '../../src/ports/clock.ts'
-import type { Random } from '../../src/ports/random.ts'
-import type { Notices } from '../../src/alerting/storage-problems.ts'
+import type { DurableAlerts } from '../../src/alerting/alertmanager/alerts/durable-alerts.ts'
+import { confirmationMsMax } from '../../src/alerting/alertmanager/notifying/unconfirmed.ts'
+import { lonePeer, type Member, type Peer } from '../../src/alerting/alertmanager/shared-state.ts'
+import type { GossipedState } from '../../src/alerting/alertmanager/state-options.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { compareText } from '../../src/core/model/labels.ts'
+import { untilSecond, type Clock, type Timer } from '../../src/core/ports/clock.ts'
+import type { Random } from '../../src/core/ports/random.ts'
+import type { Notices } from '../../src/alerting/alertmanager/storage-problems.ts'
 
 export type EmbeddedPeerDependencies = Readonly<{
   /** The peer in Alertmanager's own protocol, or `lonePeer`. */
@@ -45,8 +45,8 @@ const pollEveryMs = 1_000
 const stallMs = 3_000
 /**
  * A stall of this length is a freeze. Rules must then confirm the stored alerts, as after a start
- * (src/alerting/notifying/unconfirmed.ts). After a shorter stall, rules do not send their alerts again, so waiting for
- * a confirmation would only delay pages.
+ * (src/alerting/alertmanager/notifying/unconfirmed.ts). After a shorter stall, rules do not send their alerts again, so
+ * waiting for a confirmation would only delay pages.
  */
 const freezeMs = 60_000
 /** Stalls restart settling at most this often, because exchanging all states can itself stall an overloaded node. */

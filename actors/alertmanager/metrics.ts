@@ -1,8 +1,8 @@
 // Metrics of alerts, groups and configurations, with Alertmanager's names.
-import type { AlertIdentity } from '../../src/alerting/alerts/alert.ts'
-import { isResolved } from '../../src/alerting/alerts/alert.ts'
-import type { AlertGroup } from '../../src/alerting/routing/alert-group.ts'
-import type { MetricFamily, MetricsRegistry } from '../../src/base/metrics.ts'
+import type { AlertIdentity } from '../../src/alerting/alertmanager/alerts/alert.ts'
+import { isResolved } from '../../src/alerting/alertmanager/alerts/alert.ts'
+import type { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-group.ts'
+import type { MetricFamily, MetricsRegistry } from '../../src/core/base/metrics.ts'
 
 export type MetricsOptions = Readonly<{
   alertsPerNameMax: number

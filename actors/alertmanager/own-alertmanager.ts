@@ -1,10 +1,10 @@
 // Lets the rules of a server use its embedded Alertmanager without HTTP: they post alerts to it, and read back which of
 // their alerts it holds as firing.
-import { hasEnded } from '../../src/alerting/alerts/versions.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import { momentOf } from '../../src/model/moment.ts'
-import type { OutgoingAlert } from '../../src/notifier/alert.ts'
-import type { StoredAlerts } from '../../src/rules/environment.ts'
+import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import { momentOf } from '../../src/core/model/moment.ts'
+import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
+import type { StoredAlerts } from '../../src/alerting/rules/environment.ts'
 import type { Alertmanager } from './alertmanager.ts'
 import type { EmbeddedPeer } from './embedded-peer.ts'
 

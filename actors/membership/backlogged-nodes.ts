@@ -3,9 +3,9 @@
 // (src/replication/spooling/backlog-check.ts detects this). An outage of that node's targets would page nobody, so it
 // leaves its work to the others (offered-jobs.ts).
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 
 type LocalNode = Readonly<{ number: NodeId; isPartitioned: boolean }>
 

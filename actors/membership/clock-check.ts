@@ -4,10 +4,10 @@
 //
 // The other clocks are stored relative to this node's monotonic clock, so a jump of this node's wall clock is noticed
 // at once, before any sample gets a wrong timestamp.
-import { largest } from '../../src/base/extremes.ts'
-import { printDuration } from '../../src/model/duration.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { largest } from '../../src/core/base/extremes.ts'
+import { printDuration } from '../../src/core/model/duration.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { busyPollMs, heartbeatDueMs, unresponsiveMs } from './timers.ts'
 import type { ClockReading } from '../../protocols/bus/heartbeat.ts'
 

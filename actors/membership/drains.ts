@@ -4,8 +4,8 @@ import { isNamedAfter, withAssigned } from '../../cluster/placement/local-target
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft, type NodeState } from '../../protocols/http/node-states.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import { checkRoom } from './joining.ts'
 
 type Change = Pick<ClusterTable, 'nodes'>

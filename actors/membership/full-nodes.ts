@@ -1,9 +1,9 @@
 // Tracks the nodes that can store no samples, because NATS accepts no records and their own disk has no room for the
 // spool. Both happen at once when a node shares its disk with the only NATS server. The table cannot change then, so
 // each node by itself leaves the full nodes out when it decides who scrapes targets and evaluates rules.
-import type { Logger } from '../../src/base/logger.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 
 /** Room for the largest record, and for the announcements of its series. */
 const freeBytesMin = 2 << 20

@@ -3,10 +3,10 @@
 //
 //   ‹data›/promhive/member.json   {hive, called, number}
 //   ‹data›/promhive/epoch         the highest epoch of this node that is known here
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { count, object, text } from '../../src/base/shape.ts'
-import { replaceFile, type Disk } from '../../src/ports/disk.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { count, object, text } from '../../src/core/base/shape.ts'
+import { replaceFile, type Disk } from '../../src/core/ports/disk.ts'
 
 const identityShape = object({ hive: text, called: text, number: count })
 export type Identity = ReturnType<typeof identityShape>

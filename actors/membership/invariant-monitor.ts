@@ -4,9 +4,9 @@
 // message handlers, where an error would end the process. All nodes run the same code on the same table, so they would
 // crash one after another, and nobody would be paged. Such code therefore leaves out the faulty step, and reports it
 // here: for the log, the status, and the metric of an alert.
-import { messageOf } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 
 /** A faulty step is usually repeated every second. */
 const logEveryMs = 60_000

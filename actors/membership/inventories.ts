@@ -4,9 +4,9 @@
 // An inventory travels as a listing: for each target or rule group, the hash of its name and then the hash of its key
 // (cluster/placement/work-item.ts). A request has the checksum of the listing that the requester already has. If that
 // listing is still current, the response is null.
-import type { NodeId } from '../../src/model/ids.ts'
-import { crc32c } from '../../src/base/crc32c.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { subjects, type InventoryListing } from '../../protocols/bus/subjects.ts'
 import { sendRequest, serve } from '../../cluster/messaging.ts'

@@ -2,12 +2,12 @@
 // there is none, and then adds or updates its own entry. A returning member does not wait for NATS: it can start from
 // the table on its disk.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { largest } from '../../src/base/extremes.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
-import type { Random } from '../../src/ports/random.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { largest } from '../../src/core/base/extremes.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../src/core/ports/disk.ts'
+import type { Random } from '../../src/core/ports/random.ts'
 import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, scopeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
@@ -17,7 +17,7 @@ import { sendRequest } from '../../cluster/messaging.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable, type LocalTableDependencies } from './local-table.ts'
 import { pollEveryMs, replyMs } from './timers.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 export type MembershipOptions = Readonly<{
   /** The directory ‹data›/promhive. */

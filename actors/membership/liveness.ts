@@ -3,10 +3,10 @@
 // others are down, so their states are frozen until it reconnects.
 //
 // Times are those of the monotonic clock, except for `lastWorkedWallMs`.
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { ClockCheck } from './clock-check.ts'
 import { partitionedMs } from './timers.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 
 /** A node's latest heartbeat. `steadySinceMs` is the start of its current run of heartbeats without a gap. */

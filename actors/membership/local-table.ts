@@ -8,20 +8,20 @@
 //
 // A table has two counters. Its revision is part of the table, and decides which of two tables is newer. Its version is
 // assigned by NATS, and serves only for compare-and-set.
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { isShortage } from '../../src/base/file-errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import { object, text } from '../../src/base/shape.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { Disk } from '../../src/ports/disk.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { isShortage } from '../../src/core/base/file-errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import { object, text } from '../../src/core/base/shape.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import type { Disk } from '../../src/core/ports/disk.ts'
 import { withShardsOf } from '../../cluster/placement/plan-splits.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, isOlder, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
 import { retryMs, slowSyncMs, tableOutageMs } from './timers.ts'
-import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
-import { assert } from '../../src/base/assert.ts'
+import { readState, writeState, type StateFormat } from '../../src/core/ports/state-file.ts'
+import { assert } from '../../src/core/base/assert.ts'
 import { isFailedAssertion, type InvariantMonitor } from './invariant-monitor.ts'
 
 export type LocalTableDependencies = Readonly<{

@@ -2,14 +2,14 @@
 // has moved to other servers, so the node counts as partitioned and queries the other members by HTTP. If none of them
 // is connected to servers with the table, this node writes its saved table to NATS. The write also replaces the table
 // of a younger hive of the same name, whose nodes then join this one.
-import { PromhiveError } from '../../src/base/errors.ts'
-import { smallest } from '../../src/base/extremes.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { smallest } from '../../src/core/base/extremes.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { isOlder } from '../../protocols/bus/cluster-table.ts'
 import { revisionsAhead, type LocalTable } from './local-table.ts'
 import { heartbeatsPerTableRead, unresponsiveMs } from './timers.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 /** What the other members have said about their connection to NATS. */
 export type OtherMembers = Readonly<{

@@ -2,8 +2,8 @@
 // cluster/generations/ports.ts documents each method of `StoredMember` and `HiveMember`.
 import type { HiveMember, StoredMember } from '../../cluster/generations/ports.ts'
 import { usedBytes } from '../../cluster/placement/disk-space.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Disk } from '../../src/ports/disk.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Disk } from '../../src/core/ports/disk.ts'
 import { withDraining } from './drains.ts'
 import { readIdentity } from './identity.ts'
 import { readSavedTable, revisionsAhead } from './local-table.ts'

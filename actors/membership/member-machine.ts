@@ -9,7 +9,7 @@
 import { setup } from 'xstate'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { NodeState } from '../../protocols/http/node-states.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 /** Why a process must stop acting as a member. A fence is permanent. */
 export type Fence = 'superseded' | 'displaced'

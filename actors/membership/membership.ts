@@ -15,7 +15,7 @@ import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { FullNodes } from './full-nodes.ts'
 import type { Fence } from './member-machine.ts'
 import { lostMs } from './timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { StorageFacts } from './storage-facts.ts'
 import type { InvariantMonitor } from './invariant-monitor.ts'
 

@@ -3,9 +3,9 @@ import { hasLeft } from '../../protocols/http/node-states.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import type { Membership } from './membership.ts'
 import { unresponsiveMs } from './timers.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 
 /** A larger clock skew is logged, because the timestamps of different nodes would not line up. */
 const skewMaxMs = 1_000

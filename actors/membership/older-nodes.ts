@@ -15,7 +15,7 @@ import type { Bus } from '../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
 import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
 import { requestPieces } from '../../cluster/messaging.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Liveness } from './liveness.ts'
 import { viewDeadlineMs } from './timers.ts'
 

@@ -1,6 +1,6 @@
 // Prevents two processes from being the same member, for example with a copied data directory: the second one detects
 // the first, and does not start.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { sendRequest, serve } from '../../cluster/messaging.ts'

@@ -1,7 +1,7 @@
 // This process as an incarnation of its node. Two processes may run as the same node, for example on copies of one data
 // directory. Each start therefore chooses a higher epoch, and the process with the highest one supersedes the others.
 import type { Incarnation } from '../../protocols/bus/cluster-table.ts'
-import { messageOf } from '../../src/base/errors.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { randomHex, type MembershipDependencies } from './joining.ts'
 import { partitionedMs } from './timers.ts'

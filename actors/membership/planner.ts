@@ -1,7 +1,7 @@
 // The planner is the live member with the lowest number. It reassigns shards and work when nodes join, leave or fail,
 // by the functions in cluster/placement/. Two planners at once are harmless, because the table changes by
 // compare-and-set.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
@@ -14,7 +14,7 @@ import type { LocalTable } from './local-table.ts'
 import { isEstablished } from './member-machine.ts'
 import { diskSpaceOf, isLost, isPlanner, plannedRows, type Membership } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 
 export type PlannerDependencies = Pick<MembershipDependencies, 'clock'> &
   Readonly<{

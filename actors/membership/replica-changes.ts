@@ -1,7 +1,7 @@
 // How a node changes the state of its own replica in a shard's row of the table. Null means that nothing changes.
 import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import type { TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 /** Makes a replica that was catching up an in-sync replica. */
 export function withPromoted({ ready, learning, ...row }: TableRow, node: NodeId): TableRow | null {

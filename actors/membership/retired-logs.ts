@@ -6,7 +6,7 @@
 // saved.
 import { logOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { lineageOf } from '../../protocols/bus/nats-generation.ts'
-import type { Offset } from '../../src/model/ids.ts'
+import type { Offset } from '../../src/core/model/ids.ts'
 import type { Membership } from './membership.ts'
 
 export class RetiredLogs {

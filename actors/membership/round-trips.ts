@@ -2,8 +2,8 @@
 // one other node's heartbeat. The time includes the network, NATS and the main threads of both nodes, and does not
 // depend on their wall clocks.
 import type { LatencyReport } from '../../protocols/bus/heartbeat.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { heartbeatEveryMs } from './timers.ts'
 
 /** Older measurements are ignored. */

@@ -5,13 +5,13 @@
 // Each node publishes its round trip time and the duration of its syncs, and declares itself slow when a majority has
 // been much quicker for some seconds. So nothing moves if all nodes are equally slow, or in a hive of two.
 import type { Heartbeat, LatencyReport, SlowPart } from '../../protocols/bus/heartbeat.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Membership } from './membership.ts'
 import { RoundTrips } from './round-trips.ts'
 import { slowSyncMs } from './timers.ts'
-import { nextWaitMs } from '../../src/base/back-off.ts'
+import { nextWaitMs } from '../../src/core/base/back-off.ts'
 
 type LocalNode = Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'>
 

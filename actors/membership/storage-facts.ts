@@ -2,7 +2,7 @@
 // minutes, so these cannot be dependencies of the constructor. `Membership.attachStorage` supplies them later.
 import type { DiskReport } from '../../protocols/bus/heartbeat.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import type { FindOthers } from './lost-table.ts'
 
 export type StorageFacts = Readonly<{

@@ -8,8 +8,8 @@ import type { Inventory, MissingTargets } from '../../cluster/placement/node-fac
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import { inventoryOf } from './inventories.ts'
 import { viewDeadlineMs } from './timers.ts'
 

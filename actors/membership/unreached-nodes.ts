@@ -4,12 +4,12 @@
 // hive. An unresponsive node may be alive behind a network partition and do the work too, which does less harm than
 // alerting rules that nobody evaluates.
 import { currentNodes } from '../../protocols/http/node-states.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { FindOthers } from './lost-table.ts'
 import { nodesWithFiles, type Membership } from './membership.ts'
 import { heartbeatEveryMs, partitionedMs, unresponsiveMs } from './timers.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 export class UnreachedNodes {
   /** Whether the last poll reached too few nodes for a takeover, and none of them was connected to NATS. */

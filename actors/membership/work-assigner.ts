@@ -17,9 +17,9 @@
 //   up to 0.8     pins by labels, and does not pin probes              `#allPinByInstance`
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { allRead, recordFormats } from '../../protocols/bus/older-members.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import { machineOf } from '../../src/model/net/url.ts'
-import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import { machineOf } from '../../src/core/model/net/url.ts'
+import { ownMetricsJob } from '../../src/ingest/scrape/own-metrics.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'

@@ -6,15 +6,15 @@
 // evaluations would contradict each other, and the new owner can evaluate the missed intervals late.
 //
 // An assignment is all that decides the owners: the table's node for each slot, and the facts about the nodes.
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { hasDifferentKeys, isPinned, ownerOf, type Assignment } from '../../cluster/placement/work-owner.ts'
 import { ownerText } from '../../cluster/placement/owner-texts.ts'
 import type { ScrapeDuty, WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
-import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
+import { ownMetricsJob } from '../../src/ingest/scrape/own-metrics.ts'
 
 /**
  * The time that another node may need to learn of a change (one heartbeat) and to end a running evaluation (two

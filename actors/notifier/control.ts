@@ -1,7 +1,7 @@
 // The bus channels over which a node receives its alerting configuration and the discovered Alertmanagers.
-import type { AlertingOptions } from '../../src/notifier/options.ts'
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { RelabelRule } from '../../src/relabel/rule.ts'
+import type { AlertingOptions } from '../../src/alerting/notifier/options.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import type { RelabelRule } from '../../src/ingest/relabel/rule.ts'
 import { channel } from '../../protocols/bus/control.ts'
 
 /** Replaces a node's `alerting` configuration, which determines the Alertmanagers that it sends alerts to. */

@@ -1,18 +1,23 @@
 // Delivers the alerts of rules to Alertmanagers. It follows the entries of `alerting.alertmanagers` and their
 // discovery, and keeps a queue (send-queue.ts) for each Alertmanager, so that a slow one does not delay the others.
-import { relabelAlerts } from '../../src/notifier/alert-relabel.ts'
-import type { OutgoingAlert } from '../../src/notifier/alert.ts'
-import { alertmanagerTargets } from '../../src/notifier/alertmanager-targets.ts'
-import { NotifierMetrics } from '../../src/notifier/notifier-metrics.ts'
-import type { AlertingOptions, AlertmanagerOptions, NotifierFlags, Relabel } from '../../src/notifier/options.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricsRegistry } from '../../src/base/metrics.ts'
-import type { SigV4Options } from '../../src/model/http-options.ts'
-import type { Labels } from '../../src/model/labels.ts'
-import { emptyLabels } from '../../src/model/labels.ts'
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { Http, HttpClient } from '../../src/ports/http.ts'
+import { relabelAlerts } from '../../src/alerting/notifier/alert-relabel.ts'
+import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
+import { alertmanagerTargets } from '../../src/alerting/notifier/alertmanager-targets.ts'
+import { NotifierMetrics } from '../../src/alerting/notifier/notifier-metrics.ts'
+import type {
+  AlertingOptions,
+  AlertmanagerOptions,
+  NotifierFlags,
+  Relabel,
+} from '../../src/alerting/notifier/options.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import type { SigV4Options } from '../../src/core/model/http-options.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
+import { emptyLabels } from '../../src/core/model/labels.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import type { Http, HttpClient } from '../../src/core/ports/http.ts'
 import type { OwnAlertmanager } from '../alertmanager/own-alertmanager.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import { SendQueue } from './send-queue.ts'

@@ -1,10 +1,10 @@
 // Passes alerts to the routes that they match. Each configuration has its own dispatcher, which takes over the groups
 // of the previous one.
-import type { Alert } from '../../src/alerting/alerts/alert.ts'
-import { compareLabelSets } from '../../src/alerting/alerts/alert.ts'
-import type { AlertGroup } from '../../src/alerting/routing/alert-group.ts'
-import type { Route } from '../../src/alerting/routing/route.ts'
-import { compareText } from '../../src/model/labels.ts'
+import type { Alert } from '../../src/alerting/alertmanager/alerts/alert.ts'
+import { compareLabelSets } from '../../src/alerting/alertmanager/alerts/alert.ts'
+import type { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-group.ts'
+import type { Route } from '../../src/alerting/alertmanager/routing/route.ts'
+import { compareText } from '../../src/core/model/labels.ts'
 import { RouteActor, type RouteDependencies } from './route.ts'
 
 export class Dispatcher {

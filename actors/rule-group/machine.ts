@@ -1,10 +1,11 @@
 // The state machine that decides when a rule group is evaluated. A slot is a scheduled evaluation time. See `ruleGroup`
 // for the states.
 import { assign, fromPromise, setup } from 'xstate'
-import { slotBefore } from '../../src/rules/slots.ts'
+import { slotBefore } from '../../src/alerting/rules/slots.ts'
 
 /**
- * The rule group that the machine controls; GroupState in src/rules is one. `evaluate` rejects only because of bugs.
+ * The rule group that the machine controls; GroupState in src/alerting/rules is one. `evaluate` rejects only because of
+ * bugs.
  */
 export interface GroupWork {
   /**

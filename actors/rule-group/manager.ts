@@ -3,29 +3,40 @@
 //
 // A slot is a scheduled evaluation time. Nodes may keep their rule files in different directories, so they identify a
 // group by its name and the shortest ending of its file's path that makes it unique.
-import { appendAll } from '../../src/base/append-all.ts'
-import { Serial } from '../../src/base/serial.ts'
-import { sliceMs, takeSlices } from '../../src/base/slices.ts'
-import type { Steps } from '../../src/base/steps.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricsRegistry } from '../../src/base/metrics.ts'
-import type { Tracer } from '../../src/base/span.ts'
-import type { Appender } from '../../src/model/appender.ts'
-import { compareText } from '../../src/model/labels.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import { appendAll } from '../../src/core/base/append-all.ts'
+import { Serial } from '../../src/core/base/serial.ts'
+import { sliceMs, takeSlices } from '../../src/core/base/slices.ts'
+import type { Steps } from '../../src/core/base/steps.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import type { Tracer } from '../../src/core/base/span.ts'
+import type { Appender } from '../../src/core/model/appender.ts'
+import { compareText } from '../../src/core/model/labels.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
-import type { OutgoingAlert } from '../../src/notifier/alert.ts'
-import { AlertMemory } from '../../src/rules/alert-memory.ts'
-import { EvaluationPlaces } from '../../src/rules/group-queries.ts'
-import { GroupState, groupKey } from '../../src/rules/group.ts'
-import { ruleSettings, type RuleEnvironment, type RuleStore, type StoredAlerts } from '../../src/rules/environment.ts'
-import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
-import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
-import { Recheck } from '../../src/rules/recheck.ts'
-import { addressSteps } from '../../src/rules/records.ts'
-import { openRules } from '../../src/rules/rule-state.ts'
-import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
-import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile, slotBefore } from '../../src/rules/slots.ts'
+import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
+import { AlertMemory } from '../../src/alerting/rules/alert-memory.ts'
+import { EvaluationPlaces } from '../../src/alerting/rules/group-queries.ts'
+import { GroupState, groupKey } from '../../src/alerting/rules/group.ts'
+import {
+  ruleSettings,
+  type RuleEnvironment,
+  type RuleStore,
+  type StoredAlerts,
+} from '../../src/alerting/rules/environment.ts'
+import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/alerting/rules/options.ts'
+import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/alerting/rules/querying.ts'
+import { Recheck } from '../../src/alerting/rules/recheck.ts'
+import { addressSteps } from '../../src/alerting/rules/records.ts'
+import { openRules } from '../../src/alerting/rules/rule-state.ts'
+import { RuleMetrics } from '../../src/alerting/rules/rule-metrics.ts'
+import {
+  groupPhaseMs,
+  pathEndings,
+  resourceFilePrefix,
+  sharedFile,
+  slotBefore,
+} from '../../src/alerting/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleAddress } from '../../protocols/bus/rule-records.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
@@ -38,7 +49,7 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import { ruleGroup } from './machine.ts'
 import { outgoing } from './outgoing-alert.ts'
 import { SelectorChecks, type SelectorSource } from './selector-checks.ts'
-import { onIncomplete, onUnavailable, withRetries } from '../../src/rules/retries.ts'
+import { onIncomplete, onUnavailable, withRetries } from '../../src/alerting/rules/retries.ts'
 
 export type RuleManagerDependencies = Readonly<{
   runtime: ActorRuntime
@@ -401,7 +412,7 @@ export class RuleManager {
       const isTakenOver =
         share !== undefined && (isFirstConfiguration || previousKeys.has(key)) && !this.#groups.has(key)
       const running = this.#groups.get(key)
-      // Whether the group searches for alerts of earlier evaluations (src/rules/older-alert-search.ts)
+      // Whether the group searches for alerts of earlier evaluations (src/alerting/rules/older-alert-search.ts)
       const mayHaveRun = isFirstConfiguration || flags.restoreNewRuleGroups || isTakenOver
 
       // The groups of an unchanged file are the same objects, so their definition need not be computed again

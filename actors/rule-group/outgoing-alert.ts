@@ -1,6 +1,6 @@
-import { escapeQuery } from '../../src/base/escapes.ts'
-import type { OutgoingAlert } from '../../src/notifier/alert.ts'
-import type { SentAlert } from '../../src/rules/alerting-rule.ts'
+import { escapeQuery } from '../../src/core/base/escapes.ts'
+import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
+import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
 
 /**
  * Converts an alert of a rule to what Alertmanagers get.

@@ -1,21 +1,22 @@
-// Finds the rules of this node that cannot have a result, because a selector finds nothing (src/rules/selectors/).
+// Finds the rules of this node that cannot have a result, because a selector finds nothing
+// (src/alerting/rules/selectors/).
 //
 // The checks run beside the evaluations, once in thirty intervals. Counting series in the evaluations was rejected: it
 // would say nothing of the time before a start, and a selector with a long range would hide a vanished metric for as
 // long.
 import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
-import { takeSlices } from '../../src/base/slices.ts'
-import type { Steps } from '../../src/base/steps.ts'
-import { labelsKey, type Labels } from '../../src/model/labels.ts'
-import { matchersKey } from '../../src/model/matcher.ts'
-import { untilMark, type Clock, type Timer } from '../../src/ports/clock.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricsRegistry, Numbers } from '../../src/core/base/metrics.ts'
+import { takeSlices } from '../../src/core/base/slices.ts'
+import type { Steps } from '../../src/core/base/steps.ts'
+import { labelsKey, type Labels } from '../../src/core/model/labels.ts'
+import { matchersKey } from '../../src/core/model/matcher.ts'
+import { untilMark, type Clock, type Timer } from '../../src/core/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
-import { readExpression } from '../../src/rules/expression.ts'
-import { groupKey } from '../../src/rules/group.ts'
-import type { RuleGroup, RuleManagerOptions, RuleOptions } from '../../src/rules/options.ts'
+import { readExpression } from '../../src/alerting/rules/expression.ts'
+import { groupKey } from '../../src/alerting/rules/group.ts'
+import type { RuleGroup, RuleManagerOptions, RuleOptions } from '../../src/alerting/rules/options.ts'
 import {
   areSelectorsChecked,
   exactName,
@@ -24,9 +25,9 @@ import {
   unmet,
   vanishedMetricsName,
   type SeriesNeed,
-} from '../../src/rules/selectors/needs.ts'
-import { SelectorWatch } from '../../src/rules/selectors/selector-watch.ts'
-import { StoredSeries, type SeriesReads } from '../../src/rules/selectors/stored-series.ts'
+} from '../../src/alerting/rules/selectors/needs.ts'
+import { SelectorWatch } from '../../src/alerting/rules/selectors/selector-watch.ts'
+import { StoredSeries, type SeriesReads } from '../../src/alerting/rules/selectors/stored-series.ts'
 
 export type SelectorSource = Readonly<{
   reads: (signal: AbortSignal) => SeriesReads

@@ -1,6 +1,6 @@
 // Adapts the Clock port for XState: `createActor(machine, { clock: xstateClock(clock) })`. Every `after` of a machine
 // then follows the injected clock, which is virtual in tests and in the simulator.
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 /** XState's `Clock` interface; the timer id that XState passes back is our Timer. */
 export interface MachineClock {

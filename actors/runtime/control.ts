@@ -1,9 +1,9 @@
 // Sends and handles typed requests over the bus. A node handles a bounded number at a time; each request has a
 // deadline, and all are counted. A node sends requests to itself in the same way as to another node.
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { limits } from '../../src/base/limits.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricsRegistry } from '../../src/base/metrics.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { subjectOf, type Channel } from '../../protocols/bus/control.ts'
 import { notify, sendRequest, serve } from '../../cluster/messaging.ts'

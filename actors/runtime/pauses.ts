@@ -3,13 +3,13 @@
 // reloads, restarts and failovers.
 //
 //   ‹data›/promhive/pauses.json
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import { isShortage } from '../../src/base/file-errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import { count, list, object, text, textOf, type Shape } from '../../src/base/shape.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../../src/ports/disk.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import { isShortage } from '../../src/core/base/file-errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import { count, list, object, text, textOf, type Shape } from '../../src/core/base/shape.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../../src/core/ports/disk.ts'
 import { pauseMsMax, type Pause } from '../../protocols/bus/control.ts'
 
 export type PausesDependencies = Readonly<{ disk: Disk; clock: Clock; dataDirectory: string; logger: Logger }>

@@ -1,11 +1,11 @@
 // Starts and stops actors. An actor is an XState machine with a mailbox, to which the runtime adds the injected clock,
 // metrics, and restarts after failures (supervised.ts).
 import type { AnyStateMachine } from 'xstate'
-import { assert } from '../../src/base/assert.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricsRegistry } from '../../src/base/metrics.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { xstateClock, type MachineClock } from './clock.ts'
 import { SupervisedActor, type ActorHandle, type ActorDependencies, type ActorSpec, type Known } from './supervised.ts'
 

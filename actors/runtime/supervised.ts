@@ -15,12 +15,12 @@ import {
   type InputFrom,
   type SnapshotFrom,
 } from 'xstate'
-import { messageOf } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import { limits } from '../../src/base/limits.ts'
-import { backOffMs, restartDefault, type RestartPolicy } from '../../src/base/back-off.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import { backOffMs, restartDefault, type RestartPolicy } from '../../src/core/base/back-off.ts'
 import type { MachineClock } from './clock.ts'
 
 /**

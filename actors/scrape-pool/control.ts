@@ -1,6 +1,6 @@
 // The bus channels over which a node receives its scrape jobs and their discovered targets.
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { ScrapeOptions } from '../../src/scrape/options.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import type { ScrapeOptions } from '../../src/ingest/scrape/options.ts'
 import { channel } from '../../protocols/bus/control.ts'
 
 /** Replaces all scrape jobs of a node. Fails with CONFIG_INVALID if a job cannot be set up; the others are applied. */

@@ -1,9 +1,9 @@
 // Judges from the last scrapes of a node whether it may have lost its route to the targets. Such a node still reaches
 // its own machine, and usually the other machines of the hive, so successes there say nothing.
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
-import { splitHostPort } from '../../src/model/net/address.ts'
-import { isLoopbackUrl, machineOf } from '../../src/model/net/url.ts'
-import type { TargetScrape } from '../../src/scrape/target-scrape.ts'
+import { splitHostPort } from '../../src/core/model/net/address.ts'
+import { isLoopbackUrl, machineOf } from '../../src/core/model/net/url.ts'
+import type { TargetScrape } from '../../src/ingest/scrape/target-scrape.ts'
 
 export type LastScrape = Pick<TargetScrape, 'target' | 'health' | 'lastScrapeMs'> & Readonly<{ job: string }>
 

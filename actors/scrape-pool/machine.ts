@@ -1,8 +1,8 @@
 // The state machine of a scrape job. It passes discovery updates and reloads to the pool (pool.ts), under the runtime's
 // supervision.
 import { fromCallback, sendTo, setup, type AnyEventObject } from 'xstate'
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { JobDependencies } from '../../src/scrape/dependencies.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import type { JobDependencies } from '../../src/ingest/scrape/dependencies.ts'
 import type { ScrapePool } from './pool.ts'
 
 export type PoolEvent =

@@ -3,29 +3,29 @@
 //
 // To sync a job is to send its newest target groups to its pool. Long work runs in time slices, between which the event
 // loop continues.
-import type { Cancellation } from '../../src/base/cancel.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricFamily, MetricsRegistry } from '../../src/base/metrics.ts'
-import { sameValue } from '../../src/base/secret.ts'
-import { sliceMs, takeSlices } from '../../src/base/slices.ts'
-import type { Steps } from '../../src/base/steps.ts'
-import { noteWork } from '../../src/base/work.ts'
-import type { Appender } from '../../src/model/appender.ts'
-import { printDuration } from '../../src/model/duration.ts'
-import type { Labels } from '../../src/model/labels.ts'
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import { BodyMemory } from '../../src/ports/body-buffer.ts'
-import type { RelabelRule } from '../../src/relabel/rule.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
-import type { Http, HttpClient } from '../../src/ports/http.ts'
-import { ScrapeMemory } from '../../src/scrape/scrape-memory.ts'
-import { BufferPool } from '../../src/scrape/buffers.ts'
-import { scrapeMetrics } from '../../src/scrape/metrics.ts'
-import type { ScrapeFeatures, ScrapeOptions } from '../../src/scrape/options.ts'
-import { probeTarget } from '../../src/scrape/probe.ts'
-import { jobDependencies, type FailureLog, type ScrapeDependencies } from '../../src/scrape/dependencies.ts'
-import type { TargetScrape } from '../../src/scrape/target-scrape.ts'
+import type { Cancellation } from '../../src/core/base/cancel.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricFamily, MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { sameValue } from '../../src/core/base/secret.ts'
+import { sliceMs, takeSlices } from '../../src/core/base/slices.ts'
+import type { Steps } from '../../src/core/base/steps.ts'
+import { noteWork } from '../../src/core/base/work.ts'
+import type { Appender } from '../../src/core/model/appender.ts'
+import { printDuration } from '../../src/core/model/duration.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import { BodyMemory } from '../../src/core/ports/body-buffer.ts'
+import type { RelabelRule } from '../../src/ingest/relabel/rule.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
+import type { Http, HttpClient } from '../../src/core/ports/http.ts'
+import { ScrapeMemory } from '../../src/ingest/scrape/scrape-memory.ts'
+import { BufferPool } from '../../src/ingest/scrape/buffers.ts'
+import { scrapeMetrics } from '../../src/ingest/scrape/metrics.ts'
+import type { ScrapeFeatures, ScrapeOptions } from '../../src/ingest/scrape/options.ts'
+import { probeTarget } from '../../src/ingest/scrape/probe.ts'
+import { jobDependencies, type FailureLog, type ScrapeDependencies } from '../../src/ingest/scrape/dependencies.ts'
+import type { TargetScrape } from '../../src/ingest/scrape/target-scrape.ts'
 import type { Pause, TargetAddress } from '../../protocols/bus/control.ts'
 import type { ActiveTarget, DroppedTarget, RelabelStep, TargetMetadata } from '../../protocols/bus/status.ts'
 import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
@@ -49,7 +49,7 @@ export type ScrapeManagerSetup = Readonly<{
   logger: Logger
   metrics: MetricsRegistry
   features: ScrapeFeatures
-  /** Result of offsetSeed in src/scrape/target.ts, from the host's name and the external labels. */
+  /** Result of offsetSeed in src/ingest/scrape/target.ts, from the host's name and the external labels. */
   offsetSeed: bigint
   userAgent: string
   /** A random 32-bit number, kept secret so that targets cannot provoke hash collisions. */

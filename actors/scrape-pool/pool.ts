@@ -12,15 +12,15 @@
 //
 // A target's `key` consists of its URL, labels and scrape options. In a hive, it also has a work item, whose `keyHash`
 // covers only URL and labels, and decides the owner.
-import { assert } from '../../src/base/assert.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import type { Labels } from '../../src/model/labels.ts'
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import { labelOfInterval } from '../../src/scrape/metrics.ts'
-import type { JobDependencies, ScrapeDependencies } from '../../src/scrape/dependencies.ts'
-import { TargetScrape } from '../../src/scrape/target-scrape.ts'
-import { keyWithoutOptions, slotOffset, type Target } from '../../src/scrape/target.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import { labelOfInterval } from '../../src/ingest/scrape/metrics.ts'
+import type { JobDependencies, ScrapeDependencies } from '../../src/ingest/scrape/dependencies.ts'
+import { TargetScrape } from '../../src/ingest/scrape/target-scrape.ts'
+import { keyWithoutOptions, slotOffset, type Target } from '../../src/ingest/scrape/target.ts'
 import { targetItem, type WorkItem } from '../../cluster/placement/work-item.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -47,7 +47,7 @@ export type SlotDependencies = Readonly<{
   timers: SlotTimers
   /** Derives the spacing of slots from the scrape rates of all pools. Targets share slots, to save wake-ups. */
   steps: SlotSteps
-  /** Spreads the slots of targets; see offsetSeed in src/scrape/target.ts. */
+  /** Spreads the slots of targets; see offsetSeed in src/ingest/scrape/target.ts. */
   seed: bigint
   /** Which targets this node owns in a hive. Null on a standalone server, which scrapes all of them. */
   share: WorkShare | null

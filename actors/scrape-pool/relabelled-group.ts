@@ -2,10 +2,10 @@
 // labels decide who owns them. But it keeps only the hashes of a target that another node owns, and relabels that
 // target again if it takes it over.
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
-import type { Labels } from '../../src/model/labels.ts'
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { JobDependencies } from '../../src/scrape/dependencies.ts'
-import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/scrape/target.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import type { JobDependencies } from '../../src/ingest/scrape/dependencies.ts'
+import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/ingest/scrape/target.ts'
 
 /** `index`: its position in the group. `target` is null while another node owns it. */
 type SharedTarget = { readonly index: number; readonly item: WorkItem; target: Target | null }

@@ -4,18 +4,23 @@
 //
 // A request's `reservation` identifies its query in the pool of query memory, which also knows whether a rule runs that
 // query. Requests of rules have priority.
-import { PromhiveError, queryFailureDetail } from '../../src/base/errors.ts'
+import { PromhiveError, queryFailureDetail } from '../../src/core/base/errors.ts'
 import { hiveShardsMax } from '../../protocols/bus/shard-numbers.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from '../../src/storage/worker/state.ts'
-import type { FromWorker, ToWorker, WorkerSetup } from '../../src/storage/shared/worker-protocol.ts'
-import { closeWorker, operations, type RequestOf } from '../../src/storage/shared/operations.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type {
+  WorkerPorts,
+  WorkerResponse,
+  RequestContext,
+  RequestHandler,
+} from '../../src/storage/shards/worker/state.ts'
+import type { FromWorker, ToWorker, WorkerSetup } from '../../src/storage/shards/shared/worker-protocol.ts'
+import { closeWorker, operations, type RequestOf } from '../../src/storage/shards/shared/operations.ts'
 import type { workerRequests } from './requests.ts'
-import { WorkerTasks } from '../../src/storage/worker/tasks.ts'
-import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
-import type { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
-import type { HintedRecords } from '../../src/storage/worker/hints/hinted-records.ts'
-import { lossesOf, spansOf } from '../../src/storage/shared/losses.ts'
+import { WorkerTasks } from '../../src/storage/shards/worker/tasks.ts'
+import type { ThreadMemory } from '../../src/core/base/query-memory/account.ts'
+import type { BlockDamage } from '../../src/storage/shards/worker/repair/block-damage.ts'
+import type { HintedRecords } from '../../src/storage/shards/worker/hints/hinted-records.ts'
+import { lossesOf, spansOf } from '../../src/storage/shards/shared/losses.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
 

@@ -1,41 +1,41 @@
-// The handlers of a storage worker's operations (../../src/storage/shared/operations.ts). A plain function sees one
-// consistent state, because records are applied only between requests. A generator pauses while records are applied, so
-// it must read the head through a view.
+// The handlers of a storage worker's operations (../../src/storage/shards/shared/operations.ts). A plain function sees
+// one consistent state, because records are applied only between requests. A generator pauses while records are
+// applied, so it must read the head through a view.
 //
 // In a request's context, `shards` is a mask with a 1 for each shard to read; null means all. `hinted` holds records
 // that writers have sent directly while the log is unavailable, in temporary heads that reads must include.
 //
 // To cut is to write a time window of the head as a block. A loss is a time range in which a replica may lack samples,
 // and the shard's manifest lists it. `queried` remembers which metrics are read, for the cardinality page.
-import { TemporaryHead } from '../../src/storage/worker/hints/temporary-head.ts'
-import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
-import { smallest } from '../../src/base/extremes.ts'
-import { limitUsage } from '../../src/storage/worker/limit-usage.ts'
-import type { Handlers, RequestContext, RequestHandler, WorkerState } from '../../src/storage/worker/state.ts'
-import { compareLabels, compareText, type Labels } from '../../src/model/labels.ts'
-import { packLabels } from '../../src/model/packed-labels.ts'
-import { compileMatchers, type CompiledMatcher } from '../../src/model/matching.ts'
-import { SampleColumns, type SeriesSource } from '../../src/model/samples.ts'
-import { isStaleAt, staleNaN } from '../../src/model/staleness.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { cardinality } from '../../src/tsdb/head/cardinality.ts'
-import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../src/tsdb/head/metadata.ts'
-import type { Head } from '../../src/tsdb/head/head.ts'
-import { selectSeries } from '../../src/tsdb/head/select.ts'
-import { endedSeries, histogramCounts, openChunks, staleSeries } from '../../src/tsdb/head/series-counts.ts'
-import { finishSteps } from '../../src/base/steps.ts'
-import { writeLabelSets } from '../../src/storage/shared/label-sets-json.ts'
-import { chunksOf } from '../../src/storage/worker/chunks.ts'
-import { latestOf } from '../../src/storage/worker/latest.ts'
-import { storedSeries } from '../../src/storage/worker/stored-series.ts'
-import { WrittenResponse } from '../../src/storage/worker/written-response.ts'
-import type { WorkerStatus, MaintainResponse } from '../../src/storage/shared/worker-protocol.ts'
-import { announcedSeries } from '../../src/storage/worker/announced-series.ts'
-import type { Shard } from '../../src/storage/worker/shard.ts'
-import { linkChild, narrowShard } from '../../src/storage/worker/shard-split.ts'
-import { readTombstones } from '../../src/tsdb/block/tombstones.ts'
-import { isForeign } from '../../src/storage/worker/block-owners.ts'
-import { linkShardFiles } from '../../src/storage/shared/shard-files.ts'
+import { TemporaryHead } from '../../src/storage/shards/worker/hints/temporary-head.ts'
+import { ChunkStore } from '../../src/storage/tsdb/head/chunk-store.ts'
+import { smallest } from '../../src/core/base/extremes.ts'
+import { limitUsage } from '../../src/storage/shards/worker/limit-usage.ts'
+import type { Handlers, RequestContext, RequestHandler, WorkerState } from '../../src/storage/shards/worker/state.ts'
+import { compareLabels, compareText, type Labels } from '../../src/core/model/labels.ts'
+import { packLabels } from '../../src/core/model/packed-labels.ts'
+import { compileMatchers, type CompiledMatcher } from '../../src/core/model/matching.ts'
+import { SampleColumns, type SeriesSource } from '../../src/core/model/samples.ts'
+import { isStaleAt, staleNaN } from '../../src/core/model/staleness.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { cardinality } from '../../src/storage/tsdb/head/cardinality.ts'
+import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../src/storage/tsdb/head/metadata.ts'
+import type { Head } from '../../src/storage/tsdb/head/head.ts'
+import { selectSeries } from '../../src/storage/tsdb/head/select.ts'
+import { endedSeries, histogramCounts, openChunks, staleSeries } from '../../src/storage/tsdb/head/series-counts.ts'
+import { finishSteps } from '../../src/core/base/steps.ts'
+import { writeLabelSets } from '../../src/storage/shards/shared/label-sets-json.ts'
+import { chunksOf } from '../../src/storage/shards/worker/chunks.ts'
+import { latestOf } from '../../src/storage/shards/worker/latest.ts'
+import { storedSeries } from '../../src/storage/shards/worker/readable-series.ts'
+import { WrittenResponse } from '../../src/storage/shards/worker/written-response.ts'
+import type { WorkerStatus, MaintainResponse } from '../../src/storage/shards/shared/worker-protocol.ts'
+import { announcedSeries } from '../../src/storage/shards/worker/announced-series.ts'
+import type { Shard } from '../../src/storage/shards/worker/shard.ts'
+import { linkChild, narrowShard } from '../../src/storage/shards/worker/shard-split.ts'
+import { readTombstones } from '../../src/storage/tsdb/block/tombstones.ts'
+import { isForeign } from '../../src/storage/shards/worker/block-owners.ts'
+import { linkShardFiles } from '../../src/storage/shards/shared/shard-files.ts'
 import type {
   HandedOver,
   handOver,
@@ -49,23 +49,23 @@ import type {
   SelectRequest,
   SeriesColumns,
   SeriesWithExemplars,
-} from '../../src/storage/shared/operations.ts'
-import type { LastSamples } from '../../src/rules/querying.ts'
-import { queryRequests, type QueryOperation } from '../../src/query/worker-query.ts'
-import type { MemoryAccount } from '../../src/base/query-memory/account.ts'
-import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
-import { peakReserver } from '../../src/base/query-memory/peak.ts'
-import { sharedPageBytes } from '../../src/base/memory/shared-pages.ts'
-import { replicaSizes } from '../../src/storage/worker/replica-sizes.ts'
-import { SeriesList } from '../../src/storage/worker/series-list.ts'
-import { repairRequests, type RepairHandlers } from '../../src/storage/worker/repair/requests.ts'
-import { usageRequests, type UsageHandlers } from '../../src/storage/worker/usage-requests.ts'
-import { affecting, beginsWithGap, gapsIn, refuseLosses } from '../../src/storage/shared/losses.ts'
-import { writeManifest } from '../../src/storage/shared/manifest-file.ts'
+} from '../../src/storage/shards/shared/operations.ts'
+import type { LastSamples } from '../../src/alerting/rules/querying.ts'
+import { queryRequests, type QueryOperation } from '../../src/storage/query/worker-query.ts'
+import type { MemoryAccount } from '../../src/core/base/query-memory/account.ts'
+import { copiedBytes } from '../../src/core/base/query-memory/estimate.ts'
+import { peakReserver } from '../../src/core/base/query-memory/peak.ts'
+import { sharedPageBytes } from '../../src/core/base/memory/shared-pages.ts'
+import { replicaSizes } from '../../src/storage/shards/worker/replica-sizes.ts'
+import { SeriesList } from '../../src/storage/shards/worker/series-list.ts'
+import { repairRequests, type RepairHandlers } from '../../src/storage/shards/worker/repair/requests.ts'
+import { usageRequests, type UsageHandlers } from '../../src/storage/shards/worker/usage-requests.ts'
+import { affecting, beginsWithGap, gapsIn, refuseLosses } from '../../src/storage/shards/shared/losses.ts'
+import { writeManifest } from '../../src/storage/shards/shared/manifest-file.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
-import { uncutSamples } from '../../src/storage/worker/window-block.ts'
-import { offerOlderProgress } from '../../src/storage/shared/older-manifests.ts'
-import { assert } from '../../src/base/assert.ts'
+import { uncutSamples } from '../../src/storage/shards/worker/window-block.ts'
+import { offerOlderProgress } from '../../src/storage/shards/shared/older-manifests.ts'
+import { assert } from '../../src/core/base/assert.ts'
 
 type HandOverHandler = RequestHandler<RequestOf<typeof handOver>, ResponseOf<typeof handOver>>
 

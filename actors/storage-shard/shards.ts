@@ -1,32 +1,37 @@
 // Manages the open shards of a storage worker: applies and acks their records, handles the main thread's other messages
 // about shards, and runs a state machine for each (machine.ts).
 //
-// `ToWorker` in src/storage/shared/worker-protocol.ts explains each message. To cut is to write the oldest time window
-// of the head as a block.
-import { assert } from '../../src/base/assert.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { HistogramMetric } from '../../src/base/metrics.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { Disk } from '../../src/ports/disk.ts'
-import type { Head } from '../../src/tsdb/head/head.ts'
-import { headBytes } from '../../src/tsdb/head/series-usage.ts'
+// `ToWorker` in src/storage/shards/shared/worker-protocol.ts explains each message. To cut is to write the oldest time
+// window of the head as a block.
+import { assert } from '../../src/core/base/assert.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { HistogramMetric } from '../../src/core/base/metrics.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import type { Disk } from '../../src/core/ports/disk.ts'
+import type { Head } from '../../src/storage/tsdb/head/head.ts'
+import { headBytes } from '../../src/storage/tsdb/head/series-usage.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
-import type { BlockDeletions } from '../../src/storage/worker/block-deletions.ts'
-import type { HintedRecords } from '../../src/storage/worker/hints/hinted-records.ts'
-import type { HeadCuts } from '../../src/storage/worker/head-cuts.ts'
+import type { BlockDeletions } from '../../src/storage/shards/worker/block-deletions.ts'
+import type { HintedRecords } from '../../src/storage/shards/worker/hints/hinted-records.ts'
+import type { HeadCuts } from '../../src/storage/shards/worker/head-cuts.ts'
 import { storageShard } from './machine.ts'
-import { countsLength } from '../../src/storage/shared/counts.ts'
-import type { Shard } from '../../src/storage/worker/shard.ts'
-import { gapId } from '../../src/storage/shared/losses.ts'
-import { removeShardFiles } from '../../src/storage/shared/shard-files.ts'
-import type { SnapshotSchedule } from '../../src/storage/worker/snapshot-schedule.ts'
-import type { WorkerBlocks } from '../../src/storage/worker/blocks.ts'
-import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../../src/storage/shared/worker-protocol.ts'
-import type { WorkerSnapshots } from '../../src/storage/worker/snapshots.ts'
-import type { Manifests } from '../../src/storage/worker/repair/manifests.ts'
-import type { RecentSamples } from '../../src/storage/worker/recent-samples.ts'
-import type { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
+import { countsLength } from '../../src/storage/shards/shared/counts.ts'
+import type { Shard } from '../../src/storage/shards/worker/shard.ts'
+import { gapId } from '../../src/storage/shards/shared/losses.ts'
+import { removeShardFiles } from '../../src/storage/shards/shared/shard-files.ts'
+import type { SnapshotSchedule } from '../../src/storage/shards/worker/snapshot-schedule.ts'
+import type { WorkerBlocks } from '../../src/storage/shards/worker/blocks.ts'
+import type {
+  FromWorker,
+  ToWorker,
+  WorkerRecord,
+  WorkerSetup,
+} from '../../src/storage/shards/shared/worker-protocol.ts'
+import type { WorkerSnapshots } from '../../src/storage/shards/worker/snapshots.ts'
+import type { Manifests } from '../../src/storage/shards/worker/repair/manifests.ts'
+import type { RecentSamples } from '../../src/storage/shards/worker/recent-samples.ts'
+import type { BlockDamage } from '../../src/storage/shards/worker/repair/block-damage.ts'
 
 export type WorkerShardsDependencies = Readonly<{
   head: Head

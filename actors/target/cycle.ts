@@ -2,7 +2,7 @@
 // the target's state machine, because transitions, timers and child actors for each scrape would be too expensive with
 // a hundred thousand targets. The machine (machine.ts) owns the loop, and is notified when the loop has stopped after
 // `leave`.
-import type { Timer } from '../../src/ports/clock.ts'
+import type { Timer } from '../../src/core/ports/clock.ts'
 import type { SlotTimers } from './slot-timers.ts'
 
 /** When a target is scraped: at `offsetMs + k * intervalMs` on every node. */

@@ -6,7 +6,7 @@
 //   SlotTimers  runs one timer for each slot, and starts its scrapes one after the other. Concurrent scrapes would wait
 //               for each other, here and in an exporter that serves several targets, and would be reported as slower
 //               than they are.
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 /** The possible spacings of slots, in milliseconds. Each divides a second. */
 const steps = [500, 250, 200, 100, 50, 20, 10, 5, 2, 1] as const

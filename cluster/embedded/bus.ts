@@ -1,7 +1,7 @@
 // Implements the Bus within one process, as a queue that is drained asynchronously. Messages are delivered in the order
 // they were sent, never during the call that sends them, and their bodies are not copied.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Bus, BusMessage, BusReply } from '../ports.ts'
 import { requestMany, requestOne, claims, noReply, type ReplyTarget } from './replies.ts'
 import { Subjects, type Listener } from './subjects.ts'

@@ -31,8 +31,8 @@
 // The first record of a segment is a table (shard 0xFFFFFFFF) with the state of the log, per shard, at the start of the
 // segment.
 //   shards u32 | zeros u32 | per shard: shard u32 | zeros u32 | first offset u64 | last offset u64
-import { assert } from '../../src/base/assert.ts'
-import { crc32c } from '../../src/base/crc32c.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
 
 export const segmentHeadBytes = 24
 export const recordHeadBytes = 64

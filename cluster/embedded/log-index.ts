@@ -1,8 +1,8 @@
 // The in-memory index of the write-ahead log, which finds a shard's record by its offset. Each run covers consecutive
 // offsets in one segment, and keeps their file positions and lengths in typed arrays, 8 bytes per record. An offset
 // between the shard's first and last one that is in no run was lost to damage.
-import { assert } from '../../src/base/assert.ts'
-import type { DiskFile } from '../../src/ports/disk.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import type { DiskFile } from '../../src/core/ports/disk.ts'
 import type { SegmentVersion } from './log-format.ts'
 
 export type Segment = {

@@ -1,8 +1,8 @@
 // Opens the write-ahead log: finds the segments, indexes their records, and tells an incomplete last write from damage
 // (see log-format.ts). `openLog`, for writing, removes the incomplete write; `viewLog`, for reading only, skips it.
-import { crc32c } from '../../src/base/crc32c.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Disk, DiskFile } from '../../src/ports/disk.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Disk, DiskFile } from '../../src/core/ports/disk.ts'
 import {
   checkSegmentHead,
   decodeRecordHead,

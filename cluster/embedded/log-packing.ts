@@ -4,8 +4,8 @@
 // tidy: node: Zstandard is a computation of Node's
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { announcementBytesOf } from '../../protocols/bus/write-batch.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import { limits } from '../../src/base/limits.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import { limits } from '../../src/core/base/limits.ts'
 import { encodeSnappy, unsnappy } from '../../protocols/remote/snappy.ts'
 import { kindRecord, kindSnappy, kindZstd } from './log-format.ts'
 

@@ -1,7 +1,7 @@
 // Reads records back from the write-ahead log. Neighbouring records of a shard are fetched with one disk read, and
 // every checksum is verified.
-import { crc32c } from '../../src/base/crc32c.ts'
-import { messageOf } from '../../src/base/errors.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
 import { decodeRecordHead, recordHeadBytes, viewOf } from './log-format.ts'
 import type { ShardIndex } from './log-index.ts'

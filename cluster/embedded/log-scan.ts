@@ -1,6 +1,6 @@
 // Scans the record headers of a segment when the write-ahead log is opened. After invalid bytes, it searches for the
 // next valid header, so that damage does not hide the records behind it.
-import type { DiskFile } from '../../src/ports/disk.ts'
+import type { DiskFile } from '../../src/core/ports/disk.ts'
 import {
   decodeRecordHead,
   recordBytes,

@@ -8,11 +8,11 @@
 // A failed batch is removed from the file before anything else is written, so a record that was not acknowledged as
 // `ok` or `ambiguous` is not in the log. Records get their offsets when their batch is written, so a rejected record
 // leaves no gap.
-import { assert } from '../../src/base/assert.ts'
-import { crc32c } from '../../src/base/crc32c.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { limits } from '../../src/base/limits.ts'
-import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import { makeDurableDirectory, type Disk } from '../../src/core/ports/disk.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord } from '../ports.ts'
 import { readFailed } from '../read-failure.ts'
 import {

@@ -1,7 +1,7 @@
 // The request/response machinery that the embedded and the NATS bus share. Responders write to a ReplyTarget, and the
 // requester reads from it, with a deadline, flow control and cancellation.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import type { BusMessage, BusReply } from '../ports.ts'
 
 /** A BusReply that also reports when the requester stops waiting. */

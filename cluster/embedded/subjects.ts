@@ -1,6 +1,6 @@
 // Matches subjects to the subscriptions of the embedded bus, and caches the results. As in NATS, patterns are
 // dot-separated words, in which `*` stands for one word and a final `>` for one or more.
-import { assert } from '../../src/base/assert.ts'
+import { assert } from '../../src/core/base/assert.ts'
 
 export type Listener<H> = {
   readonly pattern: string

@@ -1,7 +1,7 @@
 // In a hive that runs NATS itself, each node uses three consecutive ports: for requests of other nodes (the peer port),
 // for clients of its NATS server, and for the connections between NATS servers (routes).
-import { PromhiveError } from '../../src/base/errors.ts'
-import { isWildcard, parseAddress, printAddress, type Address } from '../../src/model/net/address.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { isWildcard, parseAddress, printAddress, type Address } from '../../src/core/model/net/address.ts'
 
 export type NodeOptions = Readonly<{
   name: string

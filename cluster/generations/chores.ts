@@ -1,7 +1,7 @@
 // Runs repeated tasks whose failure must not stop the node. A failure is logged once, and shown in the status until the
 // task succeeds.
-import { messageOf } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
 
 export class Chores {
   readonly #logger: Logger

@@ -3,14 +3,14 @@
 // of nodes that run NATS.
 //
 // Seeds are the addresses of members that --cluster.join names.
-import { backOffMs, type RestartPolicy } from '../../src/base/back-off.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import { printAddress, type Address } from '../../src/model/net/address.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import { freeBytesOf } from '../../src/ports/disk-reserve.ts'
-import type { Disk } from '../../src/ports/disk.ts'
-import type { Random } from '../../src/ports/random.ts'
+import { backOffMs, type RestartPolicy } from '../../src/core/base/back-off.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import { printAddress, type Address } from '../../src/core/model/net/address.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import { freeBytesOf } from '../../src/core/ports/disk-reserve.ts'
+import type { Disk } from '../../src/core/ports/disk.ts'
+import type { Random } from '../../src/core/ports/random.ts'
 import { serverOn } from '../placement/plan-nats.ts'
 import { locally, type NodeOptions } from './addresses.ts'
 import { addressOf, checkApplicant, checkPorts, findMember } from './admission.ts'

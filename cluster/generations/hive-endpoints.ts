@@ -2,10 +2,10 @@
 // to reach them too.
 import type { Endpoint } from '../../protocols/bus/member-messages.ts'
 import type { ActiveTarget } from '../../protocols/bus/status.ts'
-import { labelValue } from '../../src/model/labels.ts'
-import { routeOfUrl, type ProxySettings, type ServerRoute } from '../../src/model/net/server-route.ts'
-import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
-import type { RouteTester } from '../../src/ports/route-tester.ts'
+import { labelValue } from '../../src/core/model/labels.ts'
+import { routeOfUrl, type ProxySettings, type ServerRoute } from '../../src/core/model/net/server-route.ts'
+import { isLoopbackUrl, isProbeUrl } from '../../src/core/model/net/url.ts'
+import type { RouteTester } from '../../src/core/ports/route-tester.ts'
 
 type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'health' | 'labels'>
 

@@ -5,7 +5,7 @@
 // sender, and a node with another lineage refuses the request.
 import { lineageHeader } from '../../protocols/bus/member-messages.ts'
 import { lineageOf, type Generation } from '../../protocols/bus/nats-generation.ts'
-import type { Http } from '../../src/ports/http.ts'
+import type { Http } from '../../src/core/ports/http.ts'
 
 /** This node's side. `current` describes its NATS servers, and lists the takeovers that led to them. */
 type Side = Readonly<{ current: Generation }>

@@ -1,7 +1,7 @@
 // Creates generations: the successive sets of nodes that run a hive's own NATS servers. Each has a random id, because
 // two sides of a partition may both create one with the same number.
 import type { Generation } from '../../protocols/bus/nats-generation.ts'
-import type { Random } from '../../src/ports/random.ts'
+import type { Random } from '../../src/core/ports/random.ts'
 
 const newId = (random: Random): string => Buffer.from(random.bytes(8)).toString('hex')
 

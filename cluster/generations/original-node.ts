@@ -6,7 +6,7 @@
 // all nodes that it knows.
 import type { Greeting } from '../../protocols/bus/member-messages.ts'
 import { relationOf } from '../../protocols/bus/nats-generation.ts'
-import { printAddress, type Address } from '../../src/model/net/address.ts'
+import { printAddress, type Address } from '../../src/core/model/net/address.ts'
 import type { PeerClient } from './ports.ts'
 import { type RosterState, unnumbered } from './roster.ts'
 

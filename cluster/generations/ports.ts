@@ -12,8 +12,8 @@ import type {
   MemberResponse,
 } from '../../protocols/bus/member-messages.ts'
 import type { Generation } from '../../protocols/bus/nats-generation.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Address } from '../../src/model/net/address.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Address } from '../../src/core/model/net/address.ts'
 
 /** Sends requests to the peer ports of other nodes. They work without NATS. */
 export interface PeerClient {

@@ -1,6 +1,6 @@
 // The times of the protocol by which a hive runs its own NATS servers (docs/internals/managed-nats.md). A generation is
 // one set of nodes that run a server. A greeting is a direct request in which two nodes exchange their state.
-import { assert } from '../../src/base/assert.ts'
+import { assert } from '../../src/core/base/assert.ts'
 
 // Greetings
 

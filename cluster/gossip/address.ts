@@ -1,9 +1,9 @@
 // Parses the addresses of Alertmanager peers, and chooses the one that this peer advertises to the others.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import { isWildcard, parseAddress as addressOrNull } from '../../src/model/net/address.ts'
-import type { Sockets } from '../../src/ports/sockets.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import { isWildcard, parseAddress as addressOrNull } from '../../src/core/model/net/address.ts'
+import type { Sockets } from '../../src/core/ports/sockets.ts'
 import type { GossipOptions } from './options.ts'
 
 /** `host:port`, `[v6]:port`, `:port`. @throws PromhiveError CONFIG_INVALID */

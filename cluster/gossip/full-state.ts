@@ -3,7 +3,7 @@
 // exchanges cover everything.
 import { encodeFullState, type StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
-import type { Rng } from '../../src/base/rng.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
 
 export function fittingState(parts: readonly StatePart[], bytesMax: number, rng: Rng): Uint8Array {
   const bytes = parts.reduce((sum, { data }) => sum + data.length, 0)

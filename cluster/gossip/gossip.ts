@@ -17,11 +17,11 @@ import {
   type PushPull,
   type StreamMessage,
 } from '../../protocols/memberlist/streams.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
-import { printAddress, withDeadline, type Stream } from '../../src/ports/sockets.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
+import { printAddress, withDeadline, type Stream } from '../../src/core/ports/sockets.ts'
 import { Broadcasts } from './broadcasts.ts'
 import { Members, type MemberEvents, type MemberNode } from './members.ts'
 import type { GossipOptions } from './options.ts'

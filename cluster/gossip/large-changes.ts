@@ -1,9 +1,9 @@
 // Sends changes that are too large for a gossip packet directly to every member, over a stream. Changes that arrive
 // during a send are batched into the next one.
 import { encodePart } from '../../protocols/alertmanager/cluster.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Gossip } from './gossip.ts'
 import type { GossipMetrics } from './metrics.ts'
 

@@ -15,9 +15,9 @@ import type {
 } from '../../protocols/memberlist/messages.ts'
 import { versions } from '../../protocols/memberlist/messages.ts'
 import type { NodeEntry, NodeState } from '../../protocols/memberlist/streams.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import { compareText } from '../../src/model/labels.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import { compareText } from '../../src/core/model/labels.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 export type MemberNode = Readonly<{ name: string; address: NodeAddress }>
 

@@ -1,5 +1,5 @@
 // Registers the metrics of a gossip peer, under the names that Prometheus' Alertmanager uses.
-import type { HistogramMetric, MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers } from '../../src/core/base/metrics.ts'
 
 export type GossipMetrics = Readonly<{
   received: Numbers

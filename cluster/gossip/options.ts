@@ -1,6 +1,6 @@
 // The options of a gossip peer.
-import type { TlsOptions } from '../../src/model/http-options.ts'
-import type { TlsServing } from '../../src/ports/sockets.ts'
+import type { TlsOptions } from '../../src/core/model/http-options.ts'
+import type { TlsServing } from '../../src/core/ports/sockets.ts'
 
 /** The values of Alertmanager's `--cluster.*` flags, whose docs explain them. Addresses are `host:port`. */
 export type GossipOptions = Readonly<{

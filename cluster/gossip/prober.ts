@@ -11,8 +11,8 @@ import type {
   NodeAddress,
   PingMessage,
 } from '../../protocols/memberlist/messages.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import type { MemberNode, Members } from './members.ts'
 
 export type ProberOptions = Readonly<{

@@ -5,10 +5,10 @@
 // Therefore, that machine must confirm its name before it receives any data. Configured addresses are joined without
 // this check.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
-import { printAddress, type Sockets } from '../../src/ports/sockets.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
+import { printAddress, type Sockets } from '../../src/core/ports/sockets.ts'
 import type { Gossip } from './gossip.ts'
 import type { MemberNode } from './members.ts'
 import type { GossipMetrics } from './metrics.ts'

@@ -2,9 +2,9 @@
 // TLS variant.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { decodeStreamMessage, type StreamMessage } from '../../protocols/memberlist/streams.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import { withDeadline, type Sockets, type Stream } from '../../src/ports/sockets.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import { withDeadline, type Sockets, type Stream } from '../../src/core/ports/sockets.ts'
 
 export interface Wire {
   /** The address that this member listens on. */

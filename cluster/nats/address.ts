@@ -1,9 +1,9 @@
 // Parses NATS addresses as users type them, such as `nats://user:password@host:4222,nats://other:4222`. Credentials are
 // returned separately, so that the addresses can be logged.
-import { PromhiveError } from '../../src/base/errors.ts'
-import { Secret } from '../../src/base/secret.ts'
-import { fromLegacyIpv4 } from '../../src/model/net/legacy-ipv4.ts'
-import { parseHttpUrl } from '../../src/ports/http-url.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { Secret } from '../../src/core/base/secret.ts'
+import { fromLegacyIpv4 } from '../../src/core/model/net/legacy-ipv4.ts'
+import { parseHttpUrl } from '../../src/core/ports/http-url.ts'
 import type { NatsCredentials } from './credentials.ts'
 
 export type NatsAddresses = Readonly<{ servers: readonly string[]; tls: boolean; credentials: NatsCredentials }>

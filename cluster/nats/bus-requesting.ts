@@ -1,7 +1,7 @@
 // The requesting side of the NATS bus (bus.ts). It sends requests, passes on the responses of the first responder, and
 // sends orders: acknowledgements to that responder, and cancellations to all whose responses are not wanted.
 import type { Msg } from '@nats-io/transport-node'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 import { checkSubject } from '../embedded/subjects.ts'
 import type { BusMessage } from '../ports.ts'

@@ -1,7 +1,7 @@
 // What both sides of the NATS bus (bus.ts) share: the encoding of messages, and the orders that control a responder.
 import type { Msg } from '@nats-io/transport-node'
 import { msgpackCodec } from '../../protocols/msgpack.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { BusMessage } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'

@@ -1,7 +1,7 @@
 // Translates Promhive's settings for NATS into the options of NATS' client.
-import { defaultTlsOptions } from '../../src/model/http-options.ts'
-import { CredentialFiles } from '../../src/ports/node/net/files.ts'
-import { TlsSource } from '../../src/ports/node/net/tls.ts'
+import { defaultTlsOptions } from '../../src/core/model/http-options.ts'
+import { CredentialFiles } from '../../src/core/ports/node/net/files.ts'
+import { TlsSource } from '../../src/core/ports/node/net/tls.ts'
 import type { ManagedServers, NatsOptions } from './options.ts'
 import { authenticator } from './credentials.ts'
 import { hiveNames } from './names.ts'

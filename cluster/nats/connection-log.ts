@@ -1,8 +1,8 @@
 // Logs when a node loses and regains its connection to NATS. A deliberate move to another server also ends the
 // connection, but is no reason for a warning unless the new server cannot be reached in time.
 import type { Status } from '@nats-io/transport-node'
-import type { Logger } from '../../src/base/logger.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 export type ConnectionLogDependencies = Readonly<{
   /** Whether the hive is about to replace its servers. Another node may then stop the one that this node uses. */

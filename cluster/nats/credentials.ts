@@ -8,9 +8,9 @@ import {
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node'
 import type { Authenticator } from '@nats-io/transport-node'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import type { Secret } from '../../src/base/secret.ts'
-import { decodeText } from '../../src/base/text-file.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import type { Secret } from '../../src/core/base/secret.ts'
+import { decodeText } from '../../src/core/base/text-file.ts'
 
 export type NatsCredentials = Readonly<
   | { kind: 'none' }

@@ -8,14 +8,14 @@
 // While a new consumer is late, the feed polls the stream (record-polling.ts). Polling and new consumers read the
 // last delivered record again. If that offset now holds another record, NATS has lost data.
 import { AckPolicy, DeliverPolicy, type ConsumerInfo } from '@nats-io/jetstream'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
 import { isNoResponse, type NatsLink } from './link.ts'
 import { withAdvice } from './rejections.ts'
 import { decodeRecord } from './record.ts'
 import { pollRecords, type StoredRecord } from './record-polling.ts'
 import { errorCodeOf, streamNotFound } from './streams.ts'
-import { nextWaitMs } from '../../src/base/back-off.ts'
+import { nextWaitMs } from '../../src/core/base/back-off.ts'
 import { nsPerMs, PullConsumer } from './pull-consumer.ts'
 import { consumerExpiryMs } from './timers.ts'
 

@@ -1,7 +1,7 @@
 // Tracks whether JetStream is out of storage. Only a node that writes finds out, so it notifies the others with a core
 // NATS message, which needs no storage.
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { isOutOfStorage } from './rejections.ts'
 
 /** Rejected writes are retried every second or sooner. If none was rejected for this long, there is room again. */

@@ -1,6 +1,6 @@
 // Hedged requests: a request is repeated without abandoning its earlier attempts. A timeout alone would have to be
 // short to replace a lost request quickly, and then no response of a slow server would ever be in time.
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 /**
  * Starts attempts until one of them succeeds or fails; they need a timeout of their own. The interval doubles each

@@ -1,7 +1,7 @@
 // The entry point of this folder: connects a node to NATS, and builds the ports of cluster/ports.ts on that one
 // connection.
 import type { NatsOptions } from './options.ts'
-import type { MetricFamily } from '../../src/base/metrics.ts'
+import type { MetricFamily } from '../../src/core/base/metrics.ts'
 import { DiscardPolicy } from '@nats-io/jetstream'
 import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { natsBus } from './bus.ts'

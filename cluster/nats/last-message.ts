@@ -3,7 +3,7 @@
 // different one.
 import { headers } from '@nats-io/transport-node'
 import type { StreamConfig } from '@nats-io/jetstream'
-import type { PromhiveError } from '../../src/base/errors.ts'
+import type { PromhiveError } from '../../src/core/base/errors.ts'
 import type { TableValue, VersionedValue } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 import { unavailableError } from './rejections.ts'

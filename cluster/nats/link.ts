@@ -4,7 +4,7 @@
 //
 // A feed (feed.ts) reads one stream. Managed servers are those that the hive runs itself; each set of them is a
 // generation.
-import { Semaphore } from '../../src/base/semaphore.ts'
+import { Semaphore } from '../../src/core/base/semaphore.ts'
 import { hedge } from './hedge.ts'
 import type { ManagedServers, NatsOptions } from './options.ts'
 import {
@@ -18,7 +18,7 @@ import {
   type Subscription,
 } from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { StoreResponses } from './responses.ts'
 import { FullStorage } from './full-storage.ts'
 import { hiveNames } from './names.ts'
@@ -26,7 +26,7 @@ import { connectionProblem } from './problem.ts'
 import { watchRefusals } from './refusal-watch.ts'
 import { ServerChoice, serverNameAt } from './server-choice.ts'
 import { connectToNats } from './transport.ts'
-import { nextWaitMs } from '../../src/base/back-off.ts'
+import { nextWaitMs } from '../../src/core/base/back-off.ts'
 import { ConnectionLog } from './connection-log.ts'
 import {
   ackTimeoutMs,

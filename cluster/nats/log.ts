@@ -4,8 +4,8 @@
 //
 // cluster/ports.ts documents the methods. NATS can lose a whole stream, or only its newest records, and `restart`
 // recovers from both. An append is `unavailable` if it was not stored, and `ambiguous` if it may have been.
-import { assert } from '../../src/base/assert.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
 import { readFailed } from '../read-failure.ts'
 import { SharedEnds } from '../shared-ends.ts'
@@ -18,7 +18,7 @@ import { encodeRecord, recordHeadBytes, recordMessageBytesMax } from './record.t
 import { isOutOfStorage, unavailableError, withAdvice } from './rejections.ts'
 import { ResumedLogs } from './resumed-logs.ts'
 import { Streams } from './streams.ts'
-import type { Offset, ShardId } from '../../src/model/ids.ts'
+import type { Offset, ShardId } from '../../src/core/model/ids.ts'
 
 /** How long a reader waits for the next record. */
 const recordTimeoutMs = 10_000

@@ -1,6 +1,6 @@
 // Metrics of a node's NATS connection: its state, how often it was lost, unreadable streams, and the outcomes of
 // appends.
-import { singleMetric, type MetricFamily } from '../../src/base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../src/core/base/metrics.ts'
 import type { AppendOutcome } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 

@@ -15,8 +15,8 @@
 // In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share
 // records. Hives that release 0.1 founded have no id there. The table has none either: it is where nodes find their
 // hive.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { ShardId } from '../../src/model/ids.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { ShardId } from '../../src/core/model/ids.ts'
 
 export interface HiveNames {
   readonly hive: string

@@ -1,7 +1,7 @@
 // Options of the connection to the NATS servers of a hive.
-import type { Logger } from '../../src/base/logger.ts'
-import type { TlsOptions } from '../../src/model/http-options.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { TlsOptions } from '../../src/core/model/http-options.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { NatsCredentials } from './credentials.ts'
 
 /** Servers that the hive runs itself (managed/). They can be replaced while a node runs. */

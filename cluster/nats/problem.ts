@@ -1,8 +1,8 @@
 // Translates a failure to connect to NATS into a message that tells an operator what to do.
-import { certificateRemedy } from '../../src/ports/node/net/errors.ts'
+import { certificateRemedy } from '../../src/core/ports/node/net/errors.ts'
 import type { NatsOptions } from './options.ts'
 import { AuthorizationError, TimeoutError, UserAuthenticationExpiredError } from '@nats-io/transport-node'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { describe } from './credentials.ts'
 import { ClientCertificateError } from './transport.ts'
 

@@ -4,7 +4,7 @@
 // NATS sends heartbeats on the open request, unless the log is idle. Writers announce the end of such a pause
 // (resumed-logs.ts), so a feed whose consumer has died meanwhile notices that it lacks a record.
 import { createInbox, type Msg, type Subscription } from '@nats-io/transport-node'
-import { untilMark, type Timer } from '../../src/ports/clock.ts'
+import { untilMark, type Timer } from '../../src/core/ports/clock.ts'
 import type { NatsLink } from './link.ts'
 import type { StoredRecord } from './record-polling.ts'
 import { recordMessageBytesMax } from './record.ts'

@@ -1,5 +1,5 @@
 // The queue between a feed, which pushes the records of a log, and a reader that takes them one by one (log.ts).
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
 
 /** The feed pauses when this many records are queued, and resumes below half of that. */

@@ -1,7 +1,7 @@
 // Reads a stream without a consumer, by asking its leader for one record at a time. That is slower, but does not wait
 // for the leader of JetStream's metadata, which syncs each new consumer to a disk that may be slow.
 // A feed (feed.ts), the reader of one stream, polls only while it waits for NATS to create its consumer.
-import { messageOf } from '../../src/base/errors.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
 import type { NatsLink } from './link.ts'
 import { slowServerMs } from './timers.ts'
 

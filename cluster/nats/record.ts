@@ -1,7 +1,7 @@
 // Encodes a record of a shard's log as a NATS message, and decodes it. A header identifies the writer and guards
 // against corruption:
 //   'PHL1' u32 | CRC-32C of the record u32 | publisher f64 | sequence f64 | record …     all little-endian
-import { crc32c } from '../../src/base/crc32c.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
 import type { LogRecord } from '../ports.ts'
 
 export const recordHeadBytes = 24

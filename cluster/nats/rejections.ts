@@ -1,5 +1,5 @@
 // Explains to an operator why JetStream has rejected a request, and what to do about it.
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 
 /**
  * Whether JetStream rejected a request for lack of storage: in the stream, on the NATS servers' disks, or in the

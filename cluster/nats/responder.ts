@@ -1,7 +1,7 @@
 // The responding end of one request on the NATS bus (bus.ts). Every response carries the responder's id, so that the
 // requester can acknowledge it or cancel the request. `room` makes the handler wait while too many responses are
 // unacknowledged.
-import { PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
+import { PromhiveError, type ErrorCode } from '../../src/core/base/errors.ts'
 import type { BusMessage } from '../ports.ts'
 import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 

@@ -1,6 +1,6 @@
 // A response that is too large for one NATS message travels in parts: slices of its encoding, in order. NATS keeps the
 // order of a connection's messages, but may drop some, so each part has its position.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 /** Half of what a NATS server buffers for a client by default, before it disconnects the client as too slow. */
 export const responseBytesMax = 32 << 20

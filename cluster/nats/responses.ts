@@ -1,8 +1,8 @@
 // Publishes messages to JetStream and matches its acks to them, with one inbox and one timer for all. The client
 // library's own requests cost several times as much, because each creates an error with a stack trace, and two timers.
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 
 type Waiting = Readonly<{
   untilMs: number

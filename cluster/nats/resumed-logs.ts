@@ -3,7 +3,7 @@
 // them that they lack a record. Appends are announced until the readers would notice a dead consumer by themselves.
 //
 // A message lists pairs of shard and offset, such as "0,17 3,250".
-import type { Offset, ShardId } from '../../src/model/ids.ts'
+import type { Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { NatsLink } from './link.ts'
 import { idleConsumerSilenceMsMax, writerIdleMs } from './timers.ts'
 

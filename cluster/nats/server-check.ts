@@ -2,7 +2,7 @@
 import type { NatsOptions } from './options.ts'
 import type { NatsConnection } from '@nats-io/transport-node'
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { requestMs } from './timers.ts'
 import { isOlderVersion } from '../versions.ts'
 

@@ -6,11 +6,11 @@
 // it lacks, and `active` the nanoseconds since the leader last heard from it, or 0 if the leader never has.
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream'
 import { natsServerText, type NatsServerStatus } from '../../protocols/http/cluster-responses.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricFamily } from '../../src/base/metrics.ts'
-import { compareText } from '../../src/model/labels.ts'
-import { splitHostPort } from '../../src/model/net/address.ts'
-import { every, type Clock } from '../../src/ports/clock.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricFamily } from '../../src/core/base/metrics.ts'
+import { compareText } from '../../src/core/model/labels.ts'
+import { splitHostPort } from '../../src/core/model/net/address.ts'
+import { every, type Clock } from '../../src/core/ports/clock.ts'
 import type { NatsRedundancy } from '../ports.ts'
 
 export type ServerHealthDependencies = Readonly<{

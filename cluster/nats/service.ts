@@ -1,7 +1,7 @@
 // Requests of other programs, on promhive.<hive>.api.<name>. Unlike the Bus, they are plain NATS requests with one
 // reply each.
 import type { Msg } from '@nats-io/transport-node'
-import { messageOf } from '../../src/base/errors.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
 

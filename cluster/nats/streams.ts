@@ -10,10 +10,10 @@ import {
   type StreamInfo,
   type StreamState,
 } from '@nats-io/jetstream'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { isNoResponse, type NatsLink } from './link.ts'
 import { unavailableError } from './rejections.ts'
-import { nextWaitMs } from '../../src/base/back-off.ts'
+import { nextWaitMs } from '../../src/core/base/back-off.ts'
 import { slowServerMs } from './timers.ts'
 
 /** JetStream's error code for a missing stream. */

@@ -2,7 +2,7 @@
 // which watchers read the table; they also poll, in case they missed it. A key-value bucket is not used, because in
 // clusters older than 2.9.21 two writers of the same revision can both succeed.
 import { DiscardPolicy } from '@nats-io/jetstream'
-import { untilSecond, type Timer } from '../../src/ports/clock.ts'
+import { untilSecond, type Timer } from '../../src/core/ports/clock.ts'
 import type { Table, TableValue } from '../ports.ts'
 import { lastMessage } from './last-message.ts'
 import type { NatsLink } from './link.ts'

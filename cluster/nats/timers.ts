@@ -1,5 +1,5 @@
 // The times of the NATS client that depend on each other.
-import { assert } from '../../src/base/assert.ts'
+import { assert } from '../../src/core/base/assert.ts'
 
 // Requests to JetStream (link.ts, streams.ts)
 

@@ -19,10 +19,10 @@ import {
   type ReconnectToServerHandler,
 } from '@nats-io/transport-node'
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js'
-import { splitHostPort } from '../../src/model/net/address.ts'
-import { openSocket } from '../../src/ports/node/net/dial.ts'
-import { handshake, type TlsConnect } from '../../src/ports/node/net/handshake.ts'
-import { addressesOf } from '../../src/ports/node/net/lookup.ts'
+import { splitHostPort } from '../../src/core/model/net/address.ts'
+import { openSocket } from '../../src/core/ports/node/net/dial.ts'
+import { handshake, type TlsConnect } from '../../src/core/ports/node/net/handshake.ts'
+import { addressesOf } from '../../src/core/ports/node/net/lookup.ts'
 
 /** The server has rejected the client's certificate, or requires one. */
 export class ClientCertificateError extends Error {

@@ -5,7 +5,7 @@
 // move a replica, these functions only add a learner. When that has caught up, a later step of planning removes the
 // replica that `hosts.mostDispensable` chooses.
 import type { TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { Hosts } from './hosts.ts'
 import { isMarkedLost } from './lost-replicas.ts'
 

@@ -4,7 +4,7 @@
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
 import type { DiskReport } from '../../protocols/bus/heartbeat.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 
 /** The part of a disk's space that replicas may take. Compactions and snapshots need the rest. */
 const usableShare = 0.9

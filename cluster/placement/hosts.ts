@@ -1,7 +1,7 @@
 // The nodes that may hold replicas, with the load that each has so far in one step of planning (plan-shards.ts).
 // In a shard's row, `ready` lists the nodes with in-sync replicas, and `learning` those that are building one.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { DiskSpace } from './disk-space.ts'
 
 /** The maximum number of replicas that one node builds at the same time. */

@@ -18,8 +18,8 @@ import {
   type LaterLog,
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
-import { largest, smallest } from '../../src/base/extremes.ts'
-import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import { largest, smallest } from '../../src/core/base/extremes.ts'
+import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 
 /** The first offset of a shard's original log, which has no entry. `logOf` returns that of the current log. */
 const originalLog: Offset = 1

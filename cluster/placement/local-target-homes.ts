@@ -1,5 +1,5 @@
 // Lists the machine of each local target that a node knows, for the status, its warnings, `ok-to-stop` and `drain`.
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import { isNamedAfter, nodesOnMachineOf } from './local-targets.ts'
 import { lacks, type NodeFacts } from './node-facts.ts'
 import type { WorkItem } from './work-item.ts'

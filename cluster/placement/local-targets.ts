@@ -10,7 +10,7 @@
 //
 // Release 0.8 recorded a machine for each set of labels. These records are still valid, and come before rule 2.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import { preferring, type NodeFacts } from './node-facts.ts'
 import { hashOf } from './plan-work.ts'
 import type { WorkItem } from './work-item.ts'

@@ -2,7 +2,7 @@
 // as in-sync (`ready`), although it lacks the newer samples. The row's field `lost` marks such nodes. Heartbeats cannot
 // replace this mark: after a start or an outage of NATS, a node does not know for how long the others have been down.
 import type { TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 /**
  * Marks the lost nodes that stay listed because no node replaces them. Returns the same array if there are none.

@@ -1,7 +1,7 @@
 // The facts about a node from which work-owner.ts decides who does what. Each node, as the deciding node, collects them
 // for all nodes (actors/membership/work-assigner.ts). An item is a target or a rule group. Its key selects its slot,
 // and its name identifies it even if its labels differ between nodes (work-item.ts).
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import type { WorkItem } from './work-item.ts'
 
 /** The items of one node. */

@@ -1,5 +1,5 @@
 // Explains to operators why a target or rule group is not where the table puts it.
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Assignment, Obstacle, Ownership } from './work-owner.ts'
 
 /** Each follows the name of a node. */

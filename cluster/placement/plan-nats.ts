@@ -2,7 +2,7 @@
 // three. Two servers would be worse than one, because both would be needed. Each choice of servers is a generation.
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { runsNats, type Generation } from '../../protocols/bus/nats-generation.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 const serverCount = (nodes: number): number => (nodes >= 3 ? 3 : 1)
 const membersOf = (nodes: readonly ClusterNode[]): ClusterNode[] => nodes.filter(({ state }) => state === 'member')

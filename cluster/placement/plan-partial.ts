@@ -4,7 +4,7 @@
 // replica of the shard is preferred: it continues that one after a gap, and so serves the history too.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 
 /**
  * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.

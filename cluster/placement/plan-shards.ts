@@ -10,7 +10,7 @@
 // A lost member stays in `ready` until others have replaced its replica, so that it continues from that replica when it
 // returns. Meanwhile it neither leads nor counts as a replica.
 import { nodeOf, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import { balanceLeaders, balanceReplicas, ledBy, relieveNodeNearLimit, spreadOverZones } from './balance-shards.ts'
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'

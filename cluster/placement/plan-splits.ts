@@ -1,8 +1,8 @@
 // Pure functions over the table for splitting shards (docs/internals/replication.md#splitting-a-shard). `split.to` says
 // how many shards the hive should have. They split one at a time, and each split adds the row of its child.
 import { firstShardsOf, type ClusterTable, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { ShardId } from '../../src/model/ids.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { ShardId } from '../../src/core/model/ids.ts'
 import { hiveShardsMax, parentOf, powerOfTwoAbove } from '../../protocols/bus/shard-numbers.ts'
 import { upgradeForSplits } from '../../protocols/bus/older-members.ts'
 

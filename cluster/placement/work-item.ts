@@ -3,8 +3,8 @@
 //
 // A target on a loopback address or a Unix socket is usually local: its address means another program on each machine.
 // The exceptions are probes of other hosts, targets behind a proxy, and the embedded Pushgateway.
-import { labelValue, type Labels } from '../../src/model/labels.ts'
-import { isLoopbackUrl, isProbeUrl, probesLoopback } from '../../src/model/net/url.ts'
+import { labelValue, type Labels } from '../../src/core/model/labels.ts'
+import { isLoopbackUrl, isProbeUrl, probesLoopback } from '../../src/core/model/net/url.ts'
 import { hashOf, mixed } from './plan-work.ts'
 
 /** Something that one node does for the whole hive. */

@@ -15,7 +15,7 @@
 // Each node decides for itself, so all must get the same result. An older node runs a release up to 0.7: it pins no
 // targets, and ignores which nodes are slow or lack a target.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
 import { instanceHostOf, isNamedAfter, nodesOnMachineOf } from './local-targets.ts'
 import { candidatesOf, lacks, preferring, type Absence, type NodeFacts } from './node-facts.ts'

@@ -5,11 +5,11 @@
 //
 // Trying them before connecting is not enough. An attempt is nearly always waiting for its connection when a cable is
 // plugged in again, and would be the first thing to get through.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { Http, HttpClient } from '../../src/ports/http.ts'
-import { asUnsent } from '../../src/ports/http-request.ts'
-import type { Mail } from '../../src/ports/mail.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import type { Http, HttpClient } from '../../src/core/ports/http.ts'
+import { asUnsent } from '../../src/core/ports/http-request.ts'
+import type { Mail } from '../../src/core/ports/mail.ts'
 import type { Rejoin } from './rejoin.ts'
 
 type GuardedSend<T> = Readonly<{

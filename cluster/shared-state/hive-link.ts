@@ -9,7 +9,7 @@
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { GossipPull, GossipResponse } from '../../protocols/bus/peer-message.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 
 export type LinkDependencies = Readonly<{
   clock: Clock

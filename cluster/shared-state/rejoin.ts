@@ -4,17 +4,18 @@
 //
 // A node whose cable is pulled finds all targets down. Its alerts are newer than those of the others, and would win
 // against them. So it shares no state while it is cut off, and then first checks its alerts against the samples of the
-// whole hive (src/rules/recheck.ts). Meanwhile it holds its notifications, unless they were getting through anyway.
+// whole hive (src/alerting/rules/recheck.ts). Meanwhile it holds its notifications, unless they were getting through
+// anyway.
 //
 // Adopting the alerts of the other nodes instead would be simpler, but would lose an outage that only this node sees,
 // such as that of a target on loopback. The other nodes have no part in this, so they may run an older release.
 import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import { every, type Clock } from '../../src/ports/clock.ts'
+import { Cancel, type Cancellation } from '../../src/core/base/cancel.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import { every, type Clock } from '../../src/core/ports/clock.ts'
 import { Deliveries } from './deliveries.ts'
 
 export type RejoinDependencies = Readonly<{

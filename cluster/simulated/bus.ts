@@ -1,9 +1,9 @@
 // Simulates an unreliable network between the members of a Bus. Each member gets a wrapper around one shared inner bus,
 // which delays, drops and duplicates messages as a seed decides, and can be partitioned. No partition separates a
 // member from itself.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Bus, BusMessage, BusReply } from '../ports.ts'
 
 /** Probabilities per message, and the range of a uniformly distributed delay. Different delays reorder messages. */

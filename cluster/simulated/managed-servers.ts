@@ -6,9 +6,9 @@
 // - a server stops with its machine, and restarts when its plan changes;
 // - a client is accepted only by servers of its own generation;
 // - a generation needs all its servers once, to create its streams, and then a majority.
-import { largest } from '../../src/base/extremes.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import { every, type Clock } from '../../src/ports/clock.ts'
+import { largest } from '../../src/core/base/extremes.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import { every, type Clock } from '../../src/core/ports/clock.ts'
 import type { Generations } from '../generations/generations.ts'
 import type { LocalServer, ServerPlan } from '../generations/ports.ts'
 import type { SimulatedNats } from './nats.ts'

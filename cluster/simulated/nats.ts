@@ -5,8 +5,8 @@
 //   node a ── delay, loss, interruptions ──▶ NATS: a stream per shard, the table ◀── delay, loss, interruptions ── node b
 //                                      down, without a leader, full, losing its newest records
 import type { Wire } from './wire.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import { embeddedBus } from '../embedded/bus.ts'
 import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { simulatedBus, type BusFaults } from './bus.ts'

@@ -1,10 +1,10 @@
 // The direct requests between the nodes of a hive that runs NATS itself, on a simulated network. The messages are those
 // of cluster/nats/managed/, but there is no TLS: all simulated nodes have the same secret.
 import { type MemberMessages, type MemberResponse, memberPath } from '../../protocols/bus/member-messages.ts'
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Http, HttpResponse } from '../../src/ports/http.ts'
-import type { HostHandler, ServedRequest, ServedResponse } from '../../src/ports/simulated/http.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Http, HttpResponse } from '../../src/core/ports/http.ts'
+import type { HostHandler, ServedRequest, ServedResponse } from '../../src/core/ports/simulated/http.ts'
 import { peerUrl } from '../generations/addresses.ts'
 import type { PeerClient, PeerListener, PeerHandler } from '../generations/ports.ts'
 import { decodeFailure, encodeFailure, peerPath } from '../../protocols/bus/peer-message.ts'

@@ -1,8 +1,8 @@
 // Wraps a Bus to simulate a connection that can be lost. While it is down, nothing is sent or received; when it is
 // back, subscriptions are renewed, as the NATS client does.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Rng } from '../../src/base/rng.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Bus } from '../ports.ts'
 
 export interface ReconnectingBus extends Bus {

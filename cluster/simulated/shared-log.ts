@@ -4,7 +4,7 @@
 // cluster/ports.ts documents the methods. The callback of `wire.request` is the server's part of a request. A result of
 // null means that no response arrived, although the callback may have run.
 import type { Wire } from './wire.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { AppendOutcome, LogRecord, SharedLog } from '../ports.ts'
 import { readFailed } from '../read-failure.ts'
 import { SharedEnds } from '../shared-ends.ts'

@@ -1,7 +1,7 @@
 // One node's Table in the simulation. As in `cluster/nats/table.ts`, the value is a stream's last record, and its
 // version the offset.
 import type { Wire } from './wire.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { LogRecord, Table, TableValue } from '../ports.ts'
 import type { Stream } from './stream.ts'
 

@@ -2,7 +2,7 @@
  * The link between one node and the simulated NATS, which delays and loses requests and responses. nats.ts implements
  * it.
  */
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Stream } from './stream.ts'
 
 export interface Wire {

@@ -1,5 +1,5 @@
 // Entries of the notification log in the format in which Alertmanagers store and send them: MeshEntry of nflog.proto.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import { protoFile, type Int64 } from '../proto-file.ts'
 import { encodeDelimited } from './delimited.ts'
 import { nsToTimestamp, timestampMessage, timestampToNs, type Timestamp } from './timestamp.ts'

@@ -1,7 +1,7 @@
 // Silences in the format in which Alertmanagers store and send them: MeshSilence of silence.proto, since 0.15.
 // Matchers are written twice: as sets, and the first set again in the old field for peers before 0.32.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Matcher, MatchKind } from '../../src/model/matcher.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Matcher, MatchKind } from '../../src/core/model/matcher.ts'
 import { protoFile } from '../proto-file.ts'
 import { encodeDelimited } from './delimited.ts'
 import { nsToMs, nsToTimestamp, timestampMessage, timestampToNs, type Timestamp } from './timestamp.ts'

@@ -2,7 +2,7 @@
 // of kind 0.
 //
 //   length <4b, little-endian> | MemberlistMessage of cluster.proto
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import { protoFile } from '../proto-file.ts'
 
 export type TlsFrame = Readonly<{ kind: 'stream' } | { kind: 'packet'; from: string; packet: Uint8Array }>

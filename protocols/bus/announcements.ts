@@ -2,10 +2,10 @@
 // The reader is a cursor, not a loop with a callback: a thousand targets that begin at once announce their series in
 // the first seconds of a process, and V8 would compile such a loop again and again, each time with the whole path of a
 // new series inside.
-import { copyRange, viewOf } from '../../src/base/byte-ranges.ts'
-import { ByteReader } from '../../src/base/bytes.ts'
-import { limits } from '../../src/base/limits.ts'
-import { replicaTagBytesMax } from '../../src/model/senders/replica-tag.ts'
+import { copyRange, viewOf } from '../../src/core/base/byte-ranges.ts'
+import { ByteReader } from '../../src/core/base/bytes.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import { replicaTagBytesMax } from '../../src/core/model/senders/replica-tag.ts'
 import { corrupt } from './batch-columns.ts'
 
 export class AnnouncementReader {

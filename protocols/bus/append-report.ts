@@ -1,9 +1,9 @@
 // What each node reports to a query that begins, so that the query sees no part of an append
-// (src/storage/shared/isolation.ts).
+// (src/storage/shards/shared/isolation.ts).
 //
 // An append, such as one scrape, is divided into a record for each shard, and is unfinished until all shards have
 // applied their parts. A publisher is one run of a writing node, and a sequence is its number for a record.
-import type { ShardId } from '../../src/model/ids.ts'
+import type { ShardId } from '../../src/core/model/ids.ts'
 
 /** Identifies a record that its writer still keeps, usually in its spool while the log is unavailable. */
 export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>

@@ -17,8 +17,8 @@
 //     15      the bits:                                                                                   8 bytes
 //
 // Every value is decoded to the same bits; values for which this is impossible are written as their bits.
-import { unZigZag, type ByteWriter } from '../../src/base/bytes.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { unZigZag, type ByteWriter } from '../../src/core/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 /** Whole numbers up to here, and differences of two of them, are exact; zig-zag doubles them once more. */
 const wholeMax = 2 ** 50

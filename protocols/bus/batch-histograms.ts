@@ -8,11 +8,11 @@
 //             has the keys
 //
 // Releases before 0.3 wrote objects as maps. Their lists are left to the general codec.
-import { ByteReader, ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import { pooledBuckets, type ReusedBuckets } from '../../src/model/bucket-pool.ts'
-import { noBuckets, noSpans } from '../../src/model/histogram-buckets.ts'
-import type { CounterReset, Span } from '../../src/model/histogram.ts'
+import { ByteReader, ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import { pooledBuckets, type ReusedBuckets } from '../../src/core/model/bucket-pool.ts'
+import { noBuckets, noSpans } from '../../src/core/model/histogram-buckets.ts'
+import type { CounterReset, Span } from '../../src/core/model/histogram.ts'
 import { corrupt } from './batch-columns.ts'
 import { unpacked, type BatchHistogram } from './batch-parts.ts'
 
@@ -171,7 +171,7 @@ function putFloats(view: DataView, from: number, floats: Float64Array): number {
 
 /**
  * Throws PromhiveError STORAGE_CORRUPT.
- * @param reused receives the buckets; without it, they are pooled (src/model/bucket-pool.ts).
+ * @param reused receives the buckets; without it, they are pooled (src/core/model/bucket-pool.ts).
  */
 export function unpackedHistograms(bytes: Uint8Array, reused: ReusedBuckets | null = null): readonly BatchHistogram[] {
   if (bytes.length <= listHeadBytes || bytes[0] !== tag.array || bytes[listHeadBytes] !== tag.smallExt)

@@ -1,9 +1,9 @@
 // The parts of a write batch besides float samples. Each is a list in msgpack, because they are too rare to need
 // columns.
-import { messageOf } from '../../src/base/errors.ts'
-import type { Histogram } from '../../src/model/histogram.ts'
-import type { Matcher } from '../../src/model/matcher.ts'
-import type { ShardLimits } from '../../src/model/series-limits.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import type { Histogram } from '../../src/core/model/histogram.ts'
+import type { Matcher } from '../../src/core/model/matcher.ts'
+import type { ShardLimits } from '../../src/core/model/series-limits.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
 import { decodeOriginRun, encodeOriginRun, type OriginRun, type StoredOriginRun } from './older-origins.ts'
@@ -76,7 +76,9 @@ export type WriteBatch = Readonly<{
   announcements: Uint8Array
   /** Null: all announced series are admitted. */
   limits: BatchLimits | null
-  /** The origin (src/model/senders/sample-origin.ts) of each float, then of each histogram; null if all are plain. */
+  /**
+   * The origin (src/core/model/senders/sample-origin.ts) of each float, then of each histogram; null if all are plain.
+   */
   origins: Uint8Array | null
   released: Uint32Array
   histograms: readonly BatchHistogram[]

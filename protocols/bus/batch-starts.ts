@@ -4,7 +4,7 @@
 //   token <uvarint>   0  none   1  the last one again   else  that much later or earlier than the last one, by zigzag,
 //                                                             + 2
 //   after 0 and 1     how many more samples are the same <uvarint>
-import { ByteReader, type ByteWriter } from '../../src/base/bytes.ts'
+import { ByteReader, type ByteWriter } from '../../src/core/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
 
 /** Up to this size, the token for the difference between two start times is a safe integer. */

@@ -6,10 +6,10 @@
 //   rows[shard].partial    nodes that serve the records still in the log while all in-sync replicas are down
 //   work[slot]             the node that runs the targets and rule groups that hash to this slot; 0 if unassigned
 import { currentNodes, type NodeState } from '../http/node-states.ts'
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { count, flag, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
-import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { count, flag, list, object, text, textOf, withDefault, type Shape } from '../../src/core/base/shape.ts'
+import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import { generationShape, type Generation } from './nats-generation.ts'
 import { modulusOf } from './shard-numbers.ts'
 

@@ -19,7 +19,7 @@ import type {
 } from './status.ts'
 import type { ReplicaStatus } from '../http/cluster-responses.ts'
 import type { HistoryWork } from '../http/history-responses.ts'
-import type { Labels } from '../../src/model/labels.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
 import { requestSubject, streamSubject, type RequestSubject, type StreamSubject } from './subject.ts'
 
 /** A request of type Q that is answered by an A. */

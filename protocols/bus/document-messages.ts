@@ -1,7 +1,7 @@
 // What nodes exchange about saved documents (src/replication/documents.ts).
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
-/** One version of a document. src/documents/history.ts stores it in the same form. */
+/** One version of a document. src/config/saved/history.ts stores it in the same form. */
 export type Version = Readonly<{
   id: string
   parents: readonly string[]

@@ -1,5 +1,5 @@
 // The message that each node publishes once per second (actors/membership/node-membership.ts).
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { SpooledId } from './append-report.ts'
 
 export type ClockReading = Readonly<{

@@ -1,7 +1,7 @@
-// The state of the history that nodes exchange (src/replication/bucket/state-exchange.ts). src/history/coverage.ts and
-// src/history/deletions.ts explain it, and store it in the same form.
-import type { Labels } from '../../src/model/labels.ts'
-import type { Matcher } from '../../src/model/matcher.ts'
+// The state of the history that nodes exchange (src/replication/bucket/state-exchange.ts).
+// src/storage/bucket/coverage.ts and src/storage/bucket/deletions.ts explain it, and store it in the same form.
+import type { Labels } from '../../src/core/model/labels.ts'
+import type { Matcher } from '../../src/core/model/matcher.ts'
 import type { TimeSpan } from './repair-messages.ts'
 
 /**

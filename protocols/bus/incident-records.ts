@@ -6,9 +6,9 @@
 //
 // No UTF-8 text has the byte FF, so a reader finds the next frame after damage. Equal records have equal bytes, so
 // nodes compare checksums.
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { crc32c } from '../../src/base/crc32c.ts'
-import type { Labels } from '../../src/model/labels.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
 import type { EndReason } from '../http/incidents.ts'
 
 /**
@@ -77,7 +77,7 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
  */
 export type RecordedDeployment = Readonly<{ atMs: number; text: string; labels: Labels }>
 
-/** Its labels and its start identify an incident. src/incidents/incident.ts merges the other fields. */
+/** Its labels and its start identify an incident. src/analysis/incidents/incident.ts merges the other fields. */
 export type IncidentRecord = Readonly<{
   labels: Labels
   startMs: number
@@ -103,7 +103,7 @@ export type IncidentRecord = Readonly<{
 
 /**
  * `beganMs`: when the recording of incidents began. `floors`: for each group of incidents, those that ended up to this
- * time were evicted (src/incidents/eviction.ts).
+ * time were evicted (src/analysis/incidents/eviction.ts).
  */
 export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (readonly [group: string, endMs: number])[] }>
 

@@ -3,9 +3,9 @@
 //
 // Nodes exchange greetings every few seconds, to learn each other's addresses and the current generation: the set of
 // nodes that run NATS. A joining node requests an introduction and the configuration files from a member.
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Address } from '../../src/model/net/address.ts'
-import type { ServerRoute } from '../../src/model/net/server-route.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Address } from '../../src/core/model/net/address.ts'
+import type { ServerRoute } from '../../src/core/model/net/server-route.ts'
 import type { ClusterStatus } from '../http/cluster-responses.ts'
 import type { Generation } from './nats-generation.ts'
 

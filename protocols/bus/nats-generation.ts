@@ -1,7 +1,7 @@
 // Which nodes run NATS, in a hive that manages it. Each set of servers is a generation, which begins with empty storage
 // (docs/internals/managed-nats.md).
-import { count, list, object, text, textOf, type Shape } from '../../src/base/shape.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import { count, list, object, text, textOf, type Shape } from '../../src/core/base/shape.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 
 /** An operator's order to continue without dead nodes, given while the table could not be changed. */
 export type Takeover = Readonly<{ id: string; dead: readonly NodeId[] }>

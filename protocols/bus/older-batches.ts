@@ -11,7 +11,7 @@
 //   window   f64, only with flag 2: the out-of-order window
 //   runs     (f64 timeMs, f64 count) each: samples that share a timestamp
 //   announcements  uvarint ref, uvarint length, canonical label bytes
-import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
+import { ByteReader, ByteWriter } from '../../src/core/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
 import {
   unpacked,

@@ -1,5 +1,5 @@
 // Releases before 0.7 send only the code and the text of a query's failure, so its kind is inferred from their wording.
-import type { ErrorCode, QueryFailureDetail } from '../../src/base/errors.ts'
+import type { ErrorCode, QueryFailureDetail } from '../../src/core/base/errors.ts'
 
 const duplicateTexts = /found duplicate series|multiple matches for labels|metrics with the same labelset/
 

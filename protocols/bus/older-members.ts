@@ -1,8 +1,8 @@
 // What a hive must do without while some members run an older release. Each node states in the table which format it
 // reads.
 import { currentNodes } from '../http/node-states.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-import type { Accounting } from '../../src/model/series-limits.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Accounting } from '../../src/core/model/series-limits.ts'
 import { denseTableFormat, nodeOf, type ClusterNode, type ClusterTable } from './cluster-table.ts'
 
 /**

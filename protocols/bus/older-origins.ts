@@ -1,7 +1,7 @@
 // How a record tells which rule judges the samples of HA pairs. Releases 0.3 to 0.8 have written the origins `elected`
-// and `standby` for their rule (src/pairs/older-elected-rule.ts). A run for today's rule has a fourth element, which
-// those releases ignore, so they can still replay the log.
-import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
+// and `standby` for their rule (src/ingest/ha-pairs/older-elected-rule.ts). A run for today's rule has a fourth
+// element, which those releases ignore, so they can still replay the log.
+import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
 
 /** The floats and histograms from these indexes on have this origin, up to the next run. */
 export type OriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin]

@@ -1,10 +1,10 @@
-// The request and the result of an election between the two servers of an HA pair (src/pairs/election/).
+// The request and the result of an election between the two servers of an HA pair (src/ingest/ha-pairs/election/).
 
 /** What a request has of one target from one server. */
 export type Claim = Readonly<{
   /**
    * The tenant's labels, and hashes of the labels that identify the pair and the target
-   * (src/pairs/election/sources.ts).
+   * (src/ingest/ha-pairs/election/sources.ts).
    */
   tenant: string
   site: number

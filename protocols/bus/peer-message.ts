@@ -8,8 +8,8 @@ import {
   queryFailureDetail,
   type ErrorCode,
   type QueryFailure,
-} from '../../src/base/errors.ts'
-import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+} from '../../src/core/base/errors.ts'
+import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { StatePart } from '../alertmanager/cluster.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
@@ -49,8 +49,8 @@ export type ReadOptions = Readonly<{
 }>
 
 /**
- * Runs a storage operation, such as part of a query, on some shards. src/storage/shared/operations.ts declares the
- * operations.
+ * Runs a storage operation, such as part of a query, on some shards. src/storage/shards/shared/operations.ts declares
+ * the operations.
  */
 export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
   Readonly<{
@@ -192,13 +192,13 @@ export type WindowRequest = Readonly<{
 
 /**
  * For each node that was ever drained, the last revision of the table that listed it as `left`. See
- * src/pushgateway/drains.ts.
+ * src/ingest/pushgateway/drains.ts.
  */
 export type Drains = readonly Readonly<{ node: NodeId; revision: number }>[]
 
 /**
- * Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. Release 0.4 neither sets nor
- * reads `drains`.
+ * Between embedded Pushgateways (src/ingest/pushgateway/replication.ts). `keys` identify groups. Release 0.4 neither
+ * sets nor reads `drains`.
  */
 export type PushgatewayRequest = Readonly<{ kind: 'pushgateway'; drains?: Drains }> & PushgatewayStep
 export type PushgatewayStep =
@@ -230,9 +230,9 @@ export type AdminOrder =
   | Readonly<{ kind: 'readBackup'; name: string; path: string; position: number }>
 
 /**
- * What a backup's blocks do not say about their storage (src/storage/shared/origin-file.ts). A restored storage needs
- * the external `labels` to find its blocks in a bucket, and the `deletions` because the bucket may still have those
- * samples. `labels` is empty if the storage has never had a bucket. Releases before 0.4 ignore the origin.
+ * What a backup's blocks do not say about their storage (src/storage/shards/shared/origin-file.ts). A restored storage
+ * needs the external `labels` to find its blocks in a bucket, and the `deletions` because the bucket may still have
+ * those samples. `labels` is empty if the storage has never had a bucket. Releases before 0.4 ignore the origin.
  */
 export type StorageOrigin = Readonly<{
   labels: readonly string[]

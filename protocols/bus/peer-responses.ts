@@ -1,5 +1,5 @@
 // The response to each kind of request that nodes send each other by HTTP (peer-message.ts).
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { BackupFile } from '../http/backup-responses.ts'
 import type { NodeVerification } from '../http/verification-responses.ts'
 import type { HiddenAppends } from './append-report.ts'

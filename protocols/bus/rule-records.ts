@@ -6,8 +6,8 @@
 //
 // A rule's record holds its alerts and series, so that the rule can continue after a restart or on another node. A slot
 // is a scheduled evaluation time.
-import { crc32c } from '../../src/base/crc32c.ts'
-import type { Labels } from '../../src/model/labels.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
 import { encodeDelimited } from '../alertmanager/delimited.ts'
 import { msgpackCodec } from '../msgpack.ts'
 

@@ -4,9 +4,9 @@
 //
 //   4 shards   0 mod 4   1 mod 4   2 mod 4   3 mod 4
 //   6 shards   0 mod 8   1 mod 8   2 mod 4   3 mod 4   4 mod 8   5 mod 8
-import { ByteWriter } from '../../src/base/bytes.ts'
-import type { ShardId } from '../../src/model/ids.ts'
-import { placementHash } from '../../src/model/label-bytes.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import type { ShardId } from '../../src/core/model/ids.ts'
+import { placementHash } from '../../src/core/model/label-bytes.ts'
 
 /** The most shards that a hive can have. */
 export const hiveShardsMax = 256

@@ -1,8 +1,8 @@
 // What status pages show of targets, rules and alerts: plain data, as nodes answer it over the Bus.
 // Times and durations in ms; time 0 = never or not set.
-import type { Labels } from '../../src/model/labels.ts'
-import type { Matcher } from '../../src/model/matcher.ts'
-import type { Metadata, MetricType } from '../../src/model/metadata.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
+import type { Matcher } from '../../src/core/model/matcher.ts'
+import type { Metadata, MetricType } from '../../src/core/model/metadata.ts'
 import type { SavedGroupAddress } from '../http/saved-rules.ts'
 
 export type TargetHealth = 'up' | 'down' | 'unknown'

@@ -1,7 +1,7 @@
 // The types of subjects on the bus. A subject is a string whose type also says what is sent on it, so the compiler
 // checks senders and receivers against one declaration (subjects.ts, control.ts). cluster/messaging.ts sends and
 // receives.
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
 
 /** `types` exists only for the compiler. */
 type Typed<Types> = string & { readonly types: Types }

@@ -3,7 +3,7 @@
 //
 // Nodes of different releases work together, so no subject or field may be renamed, and a new field must be optional.
 // test/compatibility/messages.test.ts checks both.
-import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { AppendReport } from './append-report.ts'
 import type { DocumentDigests, DocumentLock, Version } from './document-messages.ts'
 import type { SentHeartbeat } from './heartbeat.ts'
@@ -126,7 +126,7 @@ export const subjects = {
 
 /**
  * The subjects on which a node serves one kind of saved documents. Polls make up for lost messages, and a lock expires.
- * @param kind the `subject` of a kind in src/documents/kinds.ts.
+ * @param kind the `subject` of a kind in src/config/saved/kinds.ts.
  */
 export function documentSubjects(kind: string, node: NodeId) {
   return {

@@ -1,8 +1,8 @@
 // The invariants of the hive's table, as assertions. A node checks them before it writes or accepts a table, so a bug
 // cannot spread to the other nodes, and every run of the simulator tests them. docs/internals/replication.md explains
 // why each one matters.
-import { assert } from '../../src/base/assert.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import { firstShardsOf, nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
 import { repairingNodes } from './older-members.ts'
 

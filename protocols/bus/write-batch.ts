@@ -10,7 +10,7 @@
 //   announcements         each: varint ref − (previous ref + 1), varint creation − previous creation (µs), uvarint a,
 //                         uvarint b, uvarint length, bytes. These are the canonical label bytes without the first a and
 //                         the last b, which are those of the previous announcement. In record format 2, a replica tag
-//                         may precede the label bytes (src/model/senders/replica-tag.ts)
+//                         may precede the label bytes (src/core/model/senders/replica-tag.ts)
 //   histograms            a msgpack array; see batch-histograms.ts
 //   exemplars, deletions  msgpack arrays, because they are rare. Limits and origins follow the exemplars
 //                         (batch-parts.ts)
@@ -23,13 +23,13 @@
 //
 // older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without the flag
 // `announcementsAreDated`.
-import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
-import { assert } from '../../src/base/assert.ts'
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { firstCapacity, growTo } from '../../src/base/grow-column.ts'
-import type { SampleBatch } from '../../src/model/appender.ts'
-import { ReusedBuckets } from '../../src/model/bucket-pool.ts'
-import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
+import { commonPrefix, commonSuffix, viewOf } from '../../src/core/base/byte-ranges.ts'
+import { assert } from '../../src/core/base/assert.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import { firstCapacity, growTo } from '../../src/core/base/grow-column.ts'
+import type { SampleBatch } from '../../src/core/model/appender.ts'
+import { ReusedBuckets } from '../../src/core/model/bucket-pool.ts'
+import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
 import { HistogramListWriter, unpackedHistograms } from './batch-histograms.ts'

@@ -3,10 +3,10 @@
 // follows them.
 // Source: prometheus model/textparse/nhcbparse.go. protobuf.ts converts histograms of protobuf, where each is one
 // message.
-import { checkHistogram } from '../../src/model/histogram-check.ts'
-import { classicPart, ClassicHistogram } from '../../src/model/histogram-classic.ts'
-import { labelsKey, labelValue, metricName, withLabel, type Labels } from '../../src/model/labels.ts'
-import type { MetricType } from '../../src/model/metadata.ts'
+import { checkHistogram } from '../../src/core/model/histogram-check.ts'
+import { classicPart, ClassicHistogram } from '../../src/core/model/histogram-classic.ts'
+import { labelsKey, labelValue, metricName, withLabel, type Labels } from '../../src/core/model/labels.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
 import type { Exemplar, HistogramEntry, MetricEntry, SampleEntry } from './entries.ts'
 import { parseNumber } from './numbers.ts'
 

@@ -1,7 +1,7 @@
 // Reads an exposition series by series, without an object for each.
-import type { Histogram } from '../../src/model/histogram.ts'
-import type { Labels } from '../../src/model/labels.ts'
-import type { Metadata } from '../../src/model/metadata.ts'
+import type { Histogram } from '../../src/core/model/histogram.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
+import type { Metadata } from '../../src/core/model/metadata.ts'
 import type { Exemplar, HistogramEntry, MetricEntry, SampleEntry } from './entries.ts'
 import { Fingerprint } from './fingerprint.ts'
 
@@ -14,7 +14,7 @@ export interface ExpositionCursor {
   /** Equal for the same exposed series. */
   readonly fingerprint: Fingerprint
   readonly value: number
-  /** Null for a float. The buckets may be pooled (src/model/bucket-pool.ts). */
+  /** Null for a float. The buckets may be pooled (src/core/model/bucket-pool.ts). */
   readonly histogram: Histogram | null
   /** Null if the exposition gives no time. */
   readonly timeMs: number | null

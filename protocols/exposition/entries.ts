@@ -1,8 +1,8 @@
 // An exposition of any format as a sequence of plain entries: for the keyed scrape, tools and tests. The layout-cached
-// scrape (src/scrape/layout-scrape.ts) reads lines itself and must produce the same samples.
-import { compareText, keyPart, metricName, type Labels } from '../../src/model/labels.ts'
-import type { Histogram } from '../../src/model/histogram.ts'
-import type { MetricType } from '../../src/model/metadata.ts'
+// scrape (src/ingest/scrape/layout-scrape.ts) reads lines itself and must produce the same samples.
+import { compareText, keyPart, metricName, type Labels } from '../../src/core/model/labels.ts'
+import type { Histogram } from '../../src/core/model/histogram.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
 import { lineReaderFor } from './dialects.ts'
 import { entry, type LineReader, terminated, type Dialect } from './line-reader.ts'
 import { decodeEscaped } from './line-text.ts'
@@ -20,7 +20,7 @@ type SeriesEntry = Readonly<{
   key: string
   /**
    * As exposed, sorted by name. Names may be duplicate and values empty: the caller handles both (SampleLabels in
-   * src/scrape).
+   * src/ingest/scrape).
    */
   labels: Labels
   /** Null if the exposition gives no time. */

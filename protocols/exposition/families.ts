@@ -2,8 +2,8 @@
 // A metric is stored as the bytes of its protobuf message without the labels, so that fields of newer clients are kept.
 import protobuf from 'protobufjs/minimal.js'
 import type { Writer } from 'protobufjs'
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import {
   isLegacyLabelName,
   isLegacyMetricName,
@@ -13,8 +13,8 @@ import {
   quote,
   withoutLabels,
   type Labels,
-} from '../../src/model/labels.ts'
-import { formatFloatG, parseGoFloat } from '../../src/model/number-text.ts'
+} from '../../src/core/model/labels.ts'
+import { formatFloatG, parseGoFloat } from '../../src/core/model/number-text.ts'
 import { plainReading, readTextEntries, sortedLabels } from './entries.ts'
 import { nameText, seriesText } from './metric-format.ts'
 import { escapeName, type NameEscaping } from './names.ts'

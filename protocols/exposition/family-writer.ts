@@ -3,8 +3,8 @@
 // Its owner writes its labels directly to the output, so that no string or object is created for a row.
 //
 //   family(head) ─▶ number | histogram | summary, one call per row ─▶ family(head) ─▶ … ─▶ finish()
-import type { ByteWriter } from '../../src/base/bytes.ts'
-import type { Span } from '../../src/model/histogram.ts'
+import type { ByteWriter } from '../../src/core/base/bytes.ts'
+import type { Span } from '../../src/core/model/histogram.ts'
 import type { ProtoWriter } from '../remote/protobuf.ts'
 
 export type FamilyKind =

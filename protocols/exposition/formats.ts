@@ -1,6 +1,6 @@
 // The exposition format of a body, and the Accept header with which a target is asked for formats.
 // Source: prometheus scrape acceptHeader, model/textparse extractMediaType, config ScrapeProtocolsHeaders.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 export type ExpositionFormat = 'text' | 'openmetrics' | 'openmetrics2' | 'protobuf'
 

@@ -10,11 +10,11 @@
 // The two grammars are in text-lines.ts and openmetrics-lines.ts; this class has the current entry, and the tokens that
 // both have.
 // Source: prometheus model/textparse (promlex.l, openmetricslex.l and their parsers).
-import { isUtf8 } from '../../src/base/byte-ranges.ts'
-import type { PromhiveError } from '../../src/base/errors.ts'
-import { growTo } from '../../src/base/grow-column.ts'
-import { limits } from '../../src/base/limits.ts'
-import type { MetricType } from '../../src/model/metadata.ts'
+import { isUtf8 } from '../../src/core/base/byte-ranges.ts'
+import type { PromhiveError } from '../../src/core/base/errors.ts'
+import { growTo } from '../../src/core/base/grow-column.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
 import { latin1Text, quotedPart, scrapeProblem, wholeBody, type TextPlace } from './line-text.ts'
 
 export type Dialect = 'text' | 'openmetrics'

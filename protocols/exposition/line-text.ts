@@ -1,7 +1,7 @@
 // Decodes texts of expositions, and describes problems with their position.
-import { PromhiveError } from '../../src/base/errors.ts'
-import { hiddenCharacter } from '../../src/base/hidden-characters.ts'
-import { quote } from '../../src/model/labels.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { hiddenCharacter } from '../../src/core/base/hidden-characters.ts'
+import { quote } from '../../src/core/model/labels.ts'
 
 const LF = 10
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })

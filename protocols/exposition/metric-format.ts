@@ -1,6 +1,6 @@
 // The exposition format and escaping of names in responses of /federate and a Pushgateway.
 // Source: prometheus/common expfmt.NegotiateAccept.
-import { isLegacyLabelName, isLegacyMetricName } from '../../src/model/labels.ts'
+import { isLegacyLabelName, isLegacyMetricName } from '../../src/core/model/labels.ts'
 import type { NameEscaping } from './names.ts'
 
 export type MetricFormat = Readonly<{ kind: 'text' | 'protobuf'; contentType: string; escaping: NameEscaping }>

@@ -1,5 +1,5 @@
 // Escapes names that are outside the legacy alphabet. Source: prometheus/common model EscapeName and UnescapeName.
-import { isLegacyMetricName } from '../../src/model/labels.ts'
+import { isLegacyMetricName } from '../../src/core/model/labels.ts'
 
 export type NameEscaping = 'allow-utf-8' | 'underscores' | 'dots' | 'values'
 

@@ -1,5 +1,5 @@
 // Numbers of the text formats: decimal, inf, infinity and nan in any case; no hexadecimal, no underscores.
-import { formatFloatG } from '../../src/model/number-text.ts'
+import { formatFloatG } from '../../src/core/model/number-text.ts'
 import { latin1Text } from './line-text.ts'
 
 /** The powers of ten that a double represents exactly. */

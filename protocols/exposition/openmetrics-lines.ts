@@ -1,5 +1,5 @@
 // The grammar of OpenMetrics 1.0.0 and 0.0.1: single spaces, times in seconds, exemplars, and `# EOF` at the end.
-import type { MetricType } from '../../src/model/metadata.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
 import { decodeEscaped, latin1Text } from './line-text.ts'
 import { parseNumberBytes, readSimpleNumber } from './numbers.ts'
 import { classes, entry, LineReader, matches } from './line-reader.ts'

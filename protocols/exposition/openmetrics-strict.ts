@@ -2,10 +2,10 @@
 // lenient. LineReader reads the lines; the checks here concern several lines: families, groups, suffixes, values,
 // buckets, times.
 // Source: the OpenMetrics 1.0.0 specification (https://prometheus.io/docs/specs/om/open_metrics_spec/).
-import { appendAll } from '../../src/base/append-all.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import { labelsKey, labelValue, withLabel, type Labels } from '../../src/model/labels.ts'
-import type { MetricType } from '../../src/model/metadata.ts'
+import { appendAll } from '../../src/core/base/append-all.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
+import { labelsKey, labelValue, withLabel, type Labels } from '../../src/core/model/labels.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
 import { readExemplar, readFamily, readLabels } from './entries.ts'
 import { lineReaderFor } from './dialects.ts'
 import { entry, type LineReader, terminated } from './line-reader.ts'

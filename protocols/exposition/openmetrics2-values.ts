@@ -1,10 +1,10 @@
 // Values with fields in OpenMetrics 2.0: summaries, and histograms with native buckets, classic ones or both.
-import { appendAll } from '../../src/base/append-all.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { labelsKey, quote, type Labels } from '../../src/model/labels.ts'
-import { counterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
-import { ClassicHistogram } from '../../src/model/histogram-classic.ts'
-import type { MetricType } from '../../src/model/metadata.ts'
+import { appendAll } from '../../src/core/base/append-all.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { labelsKey, quote, type Labels } from '../../src/core/model/labels.ts'
+import { counterReset, type Histogram, type Span } from '../../src/core/model/histogram.ts'
+import { ClassicHistogram } from '../../src/core/model/histogram-classic.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
 import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
 import { parseNumber, printBoundLabel } from './numbers.ts'
 

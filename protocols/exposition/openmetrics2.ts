@@ -3,10 +3,10 @@
 // model/textparse/openmetrics2parse.go; https://prometheus.io/docs/specs/om/open_metrics_spec_2_0/
 //
 //   wait_seconds{job="a"} {count:3,sum:4.5,bucket:[1:2,+Inf:3]} 1700000000 st@1690000000 # {trace="x"} 0.5 1700000000
-import { PromhiveError } from '../../src/base/errors.ts'
-import { limits } from '../../src/base/limits.ts'
-import { labelsKey, quote } from '../../src/model/labels.ts'
-import { isMetricType, metricTypeLabel, metricUnitLabel, type MetricType } from '../../src/model/metadata.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import { labelsKey, quote } from '../../src/core/model/labels.ts'
+import { isMetricType, metricTypeLabel, metricUnitLabel, type MetricType } from '../../src/core/model/metadata.ts'
 import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
 import { parseNumber } from './numbers.ts'
 import { compositeEntries, type Sample2 } from './openmetrics2-values.ts'

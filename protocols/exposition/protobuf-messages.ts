@@ -2,9 +2,9 @@
 // metrics.proto. Invalid messages throw RangeError; the caller adds the position (protobuf.ts).
 import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { limits } from '../../src/base/limits.ts'
-import type { Span } from '../../src/model/histogram.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import type { Span } from '../../src/core/model/histogram.ts'
 import { sortedLabels, type Exemplar } from './entries.ts'
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })

@@ -1,5 +1,5 @@
 // Reads an exposition of any format as entries.
-import type { ReusedBuckets } from '../../src/model/bucket-pool.ts'
+import type { ReusedBuckets } from '../../src/core/model/bucket-pool.ts'
 import { convertClassicHistograms } from './classic.ts'
 import { EntryCursor, type ExpositionCursor } from './cursor.ts'
 import { readTextEntries, type MetricEntry, type ReadOptions } from './entries.ts'

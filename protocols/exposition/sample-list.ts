@@ -1,5 +1,5 @@
 // An exposition as a list of samples, for callers that push or aggregate them.
-import { formatFloatG } from '../../src/model/number-text.ts'
+import { formatFloatG } from '../../src/core/model/number-text.ts'
 import type { FamilyHead, FamilyWriter, HistogramRow, RowDetails, RowLabels, SummaryRow } from './family-writer.ts'
 
 /** `name` is that of the series, such as `x_bucket` of the family `x`. Labels are names and values in turn. */

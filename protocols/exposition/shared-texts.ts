@@ -1,7 +1,7 @@
 // Names and help texts are the same in every response, and for all targets of a kind. Finding the string of an earlier
 // response is faster than decoding, and lets the targets share it.
-import { commonPrefix, viewOf } from '../../src/base/byte-ranges.ts'
-import { hashRange } from '../../src/model/label-bytes.ts'
+import { commonPrefix, viewOf } from '../../src/core/base/byte-ranges.ts'
+import { hashRange } from '../../src/core/model/label-bytes.ts'
 
 /** Limit of the bytes of all texts, and of one. */
 export const sharedBytesMax = { all: 1 << 19, one: 1 << 10 }

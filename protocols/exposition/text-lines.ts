@@ -1,5 +1,5 @@
 // The grammar of the text format, in which blanks may surround every token.
-import type { MetricType } from '../../src/model/metadata.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
 import { decodeText, latin1Text } from './line-text.ts'
 import { parseNumberBytes, readSimpleNumber } from './numbers.ts'
 import { classes, entry, LineReader, matches } from './line-reader.ts'

@@ -1,9 +1,9 @@
 // Checks the text format as strictly as client libraries read it, for `promhive tool check metrics`:
 // a scrape accepts repeated metadata and labels.
 // The scrape's parser has read the lines before and accepted them. Source: prometheus/common expfmt/text_parse.go.
-import { hiddenCharacter } from '../../src/base/hidden-characters.ts'
-import { isLegacyLabelName, isLegacyMetricName } from '../../src/model/labels.ts'
-import { parseGoFloat } from '../../src/model/number-text.ts'
+import { hiddenCharacter } from '../../src/core/base/hidden-characters.ts'
+import { isLegacyLabelName, isLegacyMetricName } from '../../src/core/model/labels.ts'
+import { parseGoFloat } from '../../src/core/model/number-text.ts'
 import type { ExpositionProblem } from './openmetrics-strict.ts'
 
 type Family = { readonly name: string; type: string | null; hasHelp: boolean }

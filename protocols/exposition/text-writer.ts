@@ -1,6 +1,6 @@
 // Writes the text format and OpenMetrics, row by row, into one buffer.
-import { ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
-import { formatFloatG } from '../../src/model/number-text.ts'
+import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
+import { formatFloatG } from '../../src/core/model/number-text.ts'
 import type {
   FamilyHead,
   FamilyWriter,

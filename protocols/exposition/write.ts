@@ -1,10 +1,10 @@
 // Writes lists of samples as an exposition: Promhive's own /metrics, in the text format and in OpenMetrics.
-// text-writer.ts writes the metrics of programs that use the library; src/api/prometheus/federate.ts writes
+// text-writer.ts writes the metrics of programs that use the library; src/web/api/prometheus/federate.ts writes
 // federation's responses.
-import { utf8Bytes } from '../../src/base/bytes.ts'
-import type { MetricFamily } from '../../src/base/metrics.ts'
-import { isLegacyLabelName, labelsEqual } from '../../src/model/labels.ts'
-import { formatFloatG } from '../../src/model/number-text.ts'
+import { utf8Bytes } from '../../src/core/base/bytes.ts'
+import type { MetricFamily } from '../../src/core/base/metrics.ts'
+import { isLegacyLabelName, labelsEqual } from '../../src/core/model/labels.ts'
+import { formatFloatG } from '../../src/core/model/number-text.ts'
 import { negotiate } from './negotiation.ts'
 import { printBoundLabel } from './numbers.ts'
 import { escapeHelp, escapeValue } from './text-writer.ts'

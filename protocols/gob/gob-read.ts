@@ -5,7 +5,7 @@
 //   stream   (length, type id < 0, wire type)… (length, type id, value)
 //   uint     one byte below 128, else the negated number of bytes, then these bytes, big-endian
 //   struct   (steps to the next field that is not zero, value)… 0
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 /** Structs are objects, maps are Maps. Types with an encoding of their own, such as times, are bytes. */
 export type GobValue =

@@ -1,5 +1,5 @@
 // Writes Go's encoding/gob for the few types that Go programs read from Promhive (gob-read.ts describes the format).
-import { ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
+import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
 
 export class GobWriter {
   readonly #out = new ByteWriter(64 << 10)

@@ -12,7 +12,7 @@ export const stateFolders: readonly string[] = [
 ]
 /** Those that releases 0.3 and 0.4 ask for. They would take any other folder for a block. */
 export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
-/** See src/storage/shared/origin-file.ts. */
+/** See src/storage/shards/shared/origin-file.ts. */
 export const originFile = 'origin/server.json'
 /**
  * Sequences of delimited entries. Their readers keep the newest version of each entry, so the files of several nodes
@@ -26,7 +26,7 @@ export const entryFiles: readonly string[] = [
 ]
 /** See protocols/bus/incident-records.ts. The files of several nodes are concatenated too. */
 export const incidentsFile = 'incidents/records'
-/** See src/pushgateway/persistence.ts. It has no journal in a backup. */
+/** See src/ingest/pushgateway/persistence.ts. It has no journal in a backup. */
 export const pushedGroupsFile = 'pushgateway/metrics'
 
 /** `path` is relative to a data directory. */

@@ -1,5 +1,5 @@
 // The pages of the web application, a line for each.
-// Its name is the last part of the address, and the name of the file in src/ui/pages/ that shows it.
+// Its name is the last part of the address, and the name of the file in src/web/ui/pages/ that shows it.
 
 export type Page = Readonly<{
   title: string
@@ -14,7 +14,7 @@ export type Page = Readonly<{
   needs?: 'samples' | 'alertmanager' | 'history' | 'hive' | 'monitors' | 'saved routes'
   /** The page concerns the whole server, so tenants get no link to it. */
   wholeServer?: boolean
-  /** The file in src/ui/pages/, if it is not named like the page. */
+  /** The file in src/web/ui/pages/, if it is not named like the page. */
   file?: string
 }>
 export type Pages = Readonly<Record<string, Page>>

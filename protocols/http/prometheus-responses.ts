@@ -1,4 +1,4 @@
-// The JSON of the Prometheus HTTP API (/api/v1/*), which src/api writes, and the UI and tools read.
+// The JSON of the Prometheus HTTP API (/api/v1/*), which src/web/api writes, and the UI and tools read.
 // Times are RFC 3339 in UTC unless a field's comment differs. Source: prometheus web/api/v1/api.go.
 import type { SavedGroupAddress } from './saved-rules.ts'
 

@@ -1,5 +1,5 @@
 // Addresses as memberlist sends them: 4 or 16 bytes. An IPv4-mapped address in 16 bytes is an IPv4 address.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 export function printIp(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join('.')

@@ -1,7 +1,7 @@
 // LZW as Go's compress/lzw writes it, with the least significant bits first and 8-bit literals: memberlist compresses
 // messages with it.
-import { PromhiveError } from '../../src/base/errors.ts'
-import { ByteWriter } from '../../src/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
 
 const clear = 256
 const end = 257

@@ -6,9 +6,9 @@
 //   checksum 12 · CRC-32 <4b> of the rest
 //
 // Source: memberlist's net.go, state.go, label.go, protocol version 2 to 5.
-import { crc32 } from '../../src/base/crc32.ts'
-import { ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { crc32 } from '../../src/core/base/crc32.ts'
+import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import { parseIp, printIp } from './ip.ts'
 import { expandLzw } from './lzw.ts'
 import { bytesOf, MsgpackReader, numberOf, textOf, writeFields, type Fields } from './msgpack.ts'

@@ -1,7 +1,7 @@
 // The part of MessagePack that memberlist uses: maps of named fields. Its encoder writes both texts and bytes in the
 // old "raw" form, so both are read as bytes, and the readers of text fields decode them.
-import { PromhiveError } from '../../src/base/errors.ts'
-import { utf8Bytes, type ByteWriter } from '../../src/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { utf8Bytes, type ByteWriter } from '../../src/core/base/bytes.ts'
 
 export type Field = Uint8Array | number | boolean | null | readonly Field[] | Fields
 export type Fields = ReadonlyMap<string, Field>

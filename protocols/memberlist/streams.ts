@@ -5,8 +5,8 @@
 //   user      8 · fields: UserMsgLen · data
 //   ping      0 · as in a packet                                                                        answered by ack
 //   error    13 · fields: Error
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import { parseIp } from './ip.ts'
 import {
   decodeMessage,

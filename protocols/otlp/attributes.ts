@@ -3,8 +3,8 @@
 //   AnyValue  1 string   2 bool   3 int   4 double   5 array { 1 values* }   6 list { 1 KeyValue* }   7 bytes
 //
 // Source: opentelemetry/proto/common/v1/common.proto; the texts are the same as those of pdata's Value.AsString.
-import { base64 } from '../../src/base/bytes.ts'
-import { unicodeEscape } from '../../src/base/escapes.ts'
+import { base64 } from '../../src/core/base/bytes.ts'
+import { unicodeEscape } from '../../src/core/base/escapes.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
 
 export type Attribute = readonly [key: string, value: string]

@@ -5,13 +5,13 @@
 //   key       scope <number> │ kind of metric │ name │ unit │ attributes … 0 │ kind of series of a histogram or summary │ bound
 //
 // Source: opentelemetry/proto/metrics/v1/metrics.proto; for the conversion: prometheus storage/remote/otlptranslator.
-import { ByteWriter } from '../../src/base/bytes.ts'
-import type { Steps } from '../../src/base/steps.ts'
-import type { Appender } from '../../src/model/appender.ts'
-import type { Histogram } from '../../src/model/histogram.ts'
-import { exponentialSchemaMin } from '../../src/model/histogram-bounds.ts'
-import { quote } from '../../src/model/labels.ts'
-import { staleNaN } from '../../src/model/staleness.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import type { Steps } from '../../src/core/base/steps.ts'
+import type { Appender } from '../../src/core/model/appender.ts'
+import type { Histogram } from '../../src/core/model/histogram.ts'
+import { exponentialSchemaMin } from '../../src/core/model/histogram-bounds.ts'
+import { quote } from '../../src/core/model/labels.ts'
+import { staleNaN } from '../../src/core/model/staleness.ts'
 import type { SeriesCacheOptions } from '../remote/series-cache.ts'
 import { StartZeros } from '../remote/start-zeros.ts'
 import { WriteColumns } from '../remote/write-columns.ts'

@@ -1,9 +1,9 @@
 // Adds up deltas to the values of a counter (--enable-feature=otlp-deltatocumulative). Each series that is sent as
 // deltas is a stream with its total, its start time and the time of its last delta. Source: OpenTelemetry Collector's
 // deltatocumulativeprocessor.
-import { counterReset, type Histogram } from '../../src/model/histogram.ts'
-import { add, copyToSchema } from '../../src/model/histogram-arithmetic.ts'
-import { exponentialSchemaMin } from '../../src/model/histogram-bounds.ts'
+import { counterReset, type Histogram } from '../../src/core/model/histogram.ts'
+import { add, copyToSchema } from '../../src/core/model/histogram-arithmetic.ts'
+import { exponentialSchemaMin } from '../../src/core/model/histogram-bounds.ts'
 import type { ExplicitPoint } from './histogram.ts'
 
 type Stream = { startMs: number; timeMs: number; total: unknown; seenMs: number }

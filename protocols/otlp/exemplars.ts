@@ -1,6 +1,6 @@
 // Exemplars: { 2 time   3 double   4 span   5 trace   6 int   7 attributes* }. Source:
 //                                                             opentelemetry/proto/metrics/v1/metrics.proto.
-import { labelsFrom, type Labels } from '../../src/model/labels.ts'
+import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
 import { readAttribute, type Attribute } from './attributes.ts'
 import { readFixed, readMs } from './points.ts'

@@ -2,10 +2,10 @@
 //
 //   exponential   scale, zero bucket, offset and counts of each side ─▶ the same schema, at most 8: finer buckets are merged
 //   explicit      bounds and counts ─▶ custom buckets
-import { counterReset, customBucketsSchema, type CounterReset, type Histogram } from '../../src/model/histogram.ts'
-import { exponentialSchemaMax } from '../../src/model/histogram-bounds.ts'
-import { noBuckets, noSpans, spansOf } from '../../src/model/histogram-buckets.ts'
-import { staleNaN } from '../../src/model/staleness.ts'
+import { counterReset, customBucketsSchema, type CounterReset, type Histogram } from '../../src/core/model/histogram.ts'
+import { exponentialSchemaMax } from '../../src/core/model/histogram-bounds.ts'
+import { noBuckets, noSpans, spansOf } from '../../src/core/model/histogram-buckets.ts'
+import { staleNaN } from '../../src/core/model/staleness.ts'
 
 /** One side of an exponential histogram: bucket `offset + i` has counts[i]. */
 export type SideCounts = Readonly<{ offset: number; counts: readonly number[] }>

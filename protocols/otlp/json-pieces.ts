@@ -3,7 +3,7 @@
 //
 // A small value is parsed at once. A large object or array stays text (`Unparsed`), and is split at its commas while
 // the caller iterates over it.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 const pieceBytes = 32 << 10
 /** Each level scans its text again. The attributes of a data point are at level 10. */

@@ -1,7 +1,7 @@
 // Converts an ExportMetricsServiceRequest from JSON to protobuf, so that one decoder reads both. Source: the JSON
 // mapping of OTLP, with 64-bit integers as strings, ids of traces and spans in hexadecimal, and names in camelCase
 // (snake_case is accepted too).
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 import { ProtoWriter } from '../remote/protobuf.ts'
 import { itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
 

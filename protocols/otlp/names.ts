@@ -4,8 +4,8 @@
 //                                   escaped to [a-zA-Z0-9_:]              not escaped
 //   with unit and _total            UnderscoreEscapingWithSuffixes        NoUTF8EscapingWithSuffixes
 //   without                         UnderscoreEscapingWithoutSuffixes     NoTranslation
-import { appendAll } from '../../src/base/append-all.ts'
-import { quote } from '../../src/model/labels.ts'
+import { appendAll } from '../../src/core/base/append-all.ts'
+import { quote } from '../../src/core/model/labels.ts'
 
 /** The options for names in the configuration's `otlp` section. */
 export type NamingOptions = Readonly<{

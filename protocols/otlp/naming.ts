@@ -1,11 +1,11 @@
 // Finds the series of a data point: creates its key, and its labels if the key is new. Keeps the current resource and
 // scope.
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { limits } from '../../src/base/limits.ts'
-import { labelBytes } from '../../src/model/label-bytes.ts'
-import { metricNameLabel, type Labels } from '../../src/model/labels.ts'
-import type { Metadata, MetricType } from '../../src/model/metadata.ts'
-import { formatFloatF } from '../../src/model/number-text.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import { labelBytes } from '../../src/core/model/label-bytes.ts'
+import { metricNameLabel, type Labels } from '../../src/core/model/labels.ts'
+import type { Metadata, MetricType } from '../../src/core/model/metadata.ts'
+import { formatFloatF } from '../../src/core/model/number-text.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
 import { SeriesCache, type SeriesCacheOptions } from '../remote/series-cache.ts'
 import { readAttributes, type Attribute } from './attributes.ts'

@@ -4,7 +4,7 @@
 //   resource   service.namespace/service.name ─▶ job    service.instance.id ─▶ instance    promoted attributes ─▶ labels    the rest ─▶ target_info
 //   scope      ─▶ otel_scope_*, if configured
 //   data point ─▶ labels; if names become equal, their values are joined with `;`
-import { compareText, labelsFrom, metricNameLabel, type Labels } from '../../src/model/labels.ts'
+import { compareText, labelsFrom, metricNameLabel, type Labels } from '../../src/core/model/labels.ts'
 import type { Attribute } from './attributes.ts'
 import { escapes, labelNameOf, type NamingOptions } from './names.ts'
 

@@ -1,6 +1,6 @@
 // Encodes spans for OpenTelemetry's protocol. Source: opentelemetry-proto trace/v1/trace.proto,
 // collector/trace/v1/trace_service.proto.
-import type { SpanAttributes, SpanKind, SpanValue } from '../../src/base/span.ts'
+import type { SpanAttributes, SpanKind, SpanValue } from '../../src/core/base/span.ts'
 import { protoFile } from '../proto-file.ts'
 
 /** A finished span. Times are in nanoseconds since the epoch. */

@@ -2,8 +2,8 @@
 // Every read is checked against the end of the message; problems throw PromhiveError DECODE with the offset. Groups are
 // rejected. There is no recursion, so deeply nested messages do no harm.
 // This code is for paths that handle samples; all others use protocols/proto-file.ts.
-import { PromhiveError } from '../../src/base/errors.ts'
-import { ByteWriter } from '../../src/base/bytes.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
 
 /** A position in a buffer. `end` is the end of the message; the buffer may be longer. */
 export class ProtoReader {

@@ -9,11 +9,11 @@
 //
 // A series that is too long for one frame continues in the next. Source: prometheus prompb/remote.proto,
 // storage/remote/chunked.go.
-import { appendAll } from '../../src/base/append-all.ts'
-import type { ByteWriter } from '../../src/base/bytes.ts'
-import { crc32c } from '../../src/base/crc32c.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { labelPairs, labelsEqual, labelsFrom, type Labels } from '../../src/model/labels.ts'
+import { appendAll } from '../../src/core/base/append-all.ts'
+import type { ByteWriter } from '../../src/core/base/bytes.ts'
+import { crc32c } from '../../src/core/base/crc32c.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { labelPairs, labelsEqual, labelsFrom, type Labels } from '../../src/core/model/labels.ts'
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 export const chunkedContentType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse'

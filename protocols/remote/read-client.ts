@@ -1,8 +1,8 @@
 // The client side of remote read: encodes a ReadRequest and decodes a ReadResponse with samples. read.ts describes the
 // formats.
-import type { Histogram } from '../../src/model/histogram.ts'
-import { labelsFrom } from '../../src/model/labels.ts'
-import type { MatchKind } from '../../src/model/matcher.ts'
+import type { Histogram } from '../../src/core/model/histogram.ts'
+import { labelsFrom } from '../../src/core/model/labels.ts'
+import type { MatchKind } from '../../src/core/model/matcher.ts'
 import { protoFile } from '../proto-file.ts'
 import { ProtoReader } from './protobuf.ts'
 import { readLabel } from './read-chunks.ts'

@@ -6,11 +6,11 @@
 //   ReadResponse  1 results*      QueryResult  1 timeseries* (as in remote write)
 //
 // Source: prometheus prompb/remote.proto, types.proto.
-import { PromhiveError } from '../../src/base/errors.ts'
-import type { Histogram, Span } from '../../src/model/histogram.ts'
-import { compareLabels, labelsFrom, labelPairs, labelValue, type Labels } from '../../src/model/labels.ts'
-import type { Matcher, MatchKind } from '../../src/model/matcher.ts'
-import { isStale, staleHigh, staleLow, staleNaN } from '../../src/model/staleness.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Histogram, Span } from '../../src/core/model/histogram.ts'
+import { compareLabels, labelsFrom, labelPairs, labelValue, type Labels } from '../../src/core/model/labels.ts'
+import type { Matcher, MatchKind } from '../../src/core/model/matcher.ts'
+import { isStale, staleHigh, staleLow, staleNaN } from '../../src/core/model/staleness.ts'
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
 

@@ -10,7 +10,7 @@
 // which takes one memory comparison and no hash.
 // To limit memory, the oldest segment is dropped; before that, records in use are moved out of segments that are mostly
 // unused.
-import { growTo } from '../../src/base/grow-column.ts'
+import { growTo } from '../../src/core/base/grow-column.ts'
 
 const segmentBytes = 1 << 20
 const headerBytes = 8

@@ -1,9 +1,9 @@
 // The labels of a series as ranges in a message, and their conversion to canonical label bytes
-// (src/model/label-bytes.ts): sorted, checked, without empty values. No strings are created, because this runs for
+// (src/core/model/label-bytes.ts): sorted, checked, without empty values. No strings are created, because this runs for
 // every series of a first request, which may have a million of them.
-import { compareBytes, isUtf8 } from '../../src/base/byte-ranges.ts'
-import type { ByteWriter } from '../../src/base/bytes.ts'
-import { limits } from '../../src/base/limits.ts'
+import { compareBytes, isUtf8 } from '../../src/core/base/byte-ranges.ts'
+import type { ByteWriter } from '../../src/core/base/bytes.ts'
+import { limits } from '../../src/core/base/limits.ts'
 
 /** Why labels are rejected; `''` if they are valid. */
 export type LabelProblem = string

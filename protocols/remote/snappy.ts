@@ -9,8 +9,8 @@
 //
 // Source: google/snappy format_description.txt. This code is for hot paths and for all decoding: snappyjs allocates
 // memory for every result, and does not check that a block holds as many bytes as it claims.
-// test/unit/remote/snappy.test.ts compares the two.
-import { PromhiveError } from '../../src/base/errors.ts'
+// test/unit/protocols/remote/snappy.test.ts compares the two.
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 /** The most output bytes per input byte: a 3-byte copy produces 64. A block that claims a larger output is invalid. */
 const outputPerInputMax = 64 / 3

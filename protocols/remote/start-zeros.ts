@@ -1,8 +1,8 @@
 // Adds zeros at the start times of series (--enable-feature=created-timestamp-zero-ingestion),
 // so that queries count a counter's first value as an increase.
-import type { Appender, AppendResult, HistogramSample } from '../../src/model/appender.ts'
-import type { Histogram } from '../../src/model/histogram.ts'
-import { origin } from '../../src/model/senders/sample-origin.ts'
+import type { Appender, AppendResult, HistogramSample } from '../../src/core/model/appender.ts'
+import type { Histogram } from '../../src/core/model/histogram.ts'
+import { origin } from '../../src/core/model/senders/sample-origin.ts'
 import type { WriteColumns } from './write-columns.ts'
 
 export class StartZeros {

@@ -1,7 +1,7 @@
-import { growTo } from '../../src/base/grow-column.ts'
-import type { ExemplarSample, HistogramSample, SampleBatch } from '../../src/model/appender.ts'
-import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
-import { isStale } from '../../src/model/staleness.ts'
+import { growTo } from '../../src/core/base/grow-column.ts'
+import type { ExemplarSample, HistogramSample, SampleBatch } from '../../src/core/model/appender.ts'
+import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
+import { isStale } from '../../src/core/model/staleness.ts'
 
 /** A batch that is being filled. The columns are reused for every request. Sample i belongs to handles[i]. */
 export class WriteColumns {
@@ -83,7 +83,7 @@ export class WriteColumns {
     const capacity = this.handles.length * 2
     const handles = new Uint32Array(capacity)
     handles.set(this.handles)
-    // copies bits: see src/model/staleness.ts
+    // copies bits: see src/core/model/staleness.ts
     const values = new Float64Array(capacity)
     new Uint32Array(values.buffer).set(new Uint32Array(this.values.buffer))
     const times = new Float64Array(capacity)

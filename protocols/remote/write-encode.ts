@@ -1,7 +1,7 @@
 // Encodes remote-write requests without compression: one sample per series, and metadata of families. The counterpart
 // of write-v1.ts and write-v2.ts.
-import { labelPairs, labelValue, type Labels } from '../../src/model/labels.ts'
-import { metricTypes, type MetricType } from '../../src/model/metadata.ts'
+import { labelPairs, labelValue, type Labels } from '../../src/core/model/labels.ts'
+import { metricTypes, type MetricType } from '../../src/core/model/metadata.ts'
 import { protoFile } from '../proto-file.ts'
 
 /** `family` is the name of its metadata. */

@@ -1,8 +1,8 @@
 // Reads native histograms from remote-write requests (prometheus.Histogram and io.prometheus.write.v2.Histogram have
-// the same fields) into the model's form, with absolute bucket counts. src/model/histogram-check.ts checks them
+// the same fields) into the model's form, with absolute bucket counts. src/core/model/histogram-check.ts checks them
 // afterwards.
-import { pooledBuckets } from '../../src/model/bucket-pool.ts'
-import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
+import { pooledBuckets } from '../../src/core/model/bucket-pool.ts'
+import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../src/core/model/histogram.ts'
 import type { ProtoReader } from './protobuf.ts'
 
 /**

@@ -1,11 +1,17 @@
 // Builds remote-write requests for a sender: samples are added one by one, each with the labels of its series, which
 // were encoded once, when the series appeared. Nothing is allocated per sample. write-encode.ts does the same for a few
 // samples at a time.
-import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import type { Histogram } from '../../src/model/histogram.ts'
-import { hashBytes } from '../../src/model/label-bytes.ts'
-import type { Labels } from '../../src/model/labels.ts'
-import { isMetricType, metricTypeLabel, metricTypes, metricUnitLabel, type Metadata } from '../../src/model/metadata.ts'
+import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import type { Histogram } from '../../src/core/model/histogram.ts'
+import { hashBytes } from '../../src/core/model/label-bytes.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
+import {
+  isMetricType,
+  metricTypeLabel,
+  metricTypes,
+  metricUnitLabel,
+  type Metadata,
+} from '../../src/core/model/metadata.ts'
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { putHistogram } from './read.ts'
 import { encodeSnappy } from './snappy.ts'

@@ -8,10 +8,10 @@
 // first and contiguous, then samples. A known series then takes one memory comparison, and a few loads per sample.
 // All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill
 // the same columns.
-import { viewOf } from '../../src/base/byte-ranges.ts'
-import { exemplarFits } from '../../src/model/appender.ts'
-import { labelsFrom, type Labels } from '../../src/model/labels.ts'
-import { metricTypes } from '../../src/model/metadata.ts'
+import { viewOf } from '../../src/core/base/byte-ranges.ts'
+import { exemplarFits } from '../../src/core/model/appender.ts'
+import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
+import { metricTypes } from '../../src/core/model/metadata.ts'
 import { tooFarAhead, WriteDecoder } from './write-decoder.ts'
 import { usualLabels } from './series-labels.ts'
 import { readHistogram } from './write-histogram.ts'

@@ -8,10 +8,10 @@
 // Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers
 // differ from request to request, so the key of a series consists of the texts that its references stand for, each
 // preceded by its length.
-import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
-import { exemplarFits, type Appender } from '../../src/model/appender.ts'
-import { labelsFrom, metricNameLabel } from '../../src/model/labels.ts'
-import { metricTypes, type MetricType } from '../../src/model/metadata.ts'
+import { ByteReader, ByteWriter } from '../../src/core/base/bytes.ts'
+import { exemplarFits, type Appender } from '../../src/core/model/appender.ts'
+import { labelsFrom, metricNameLabel } from '../../src/core/model/labels.ts'
+import { metricTypes, type MetricType } from '../../src/core/model/metadata.ts'
 import type { SeriesCacheOptions } from './series-cache.ts'
 import { textOf } from './series-labels.ts'
 import { StartZeros } from './start-zeros.ts'

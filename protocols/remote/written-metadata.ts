@@ -1,9 +1,9 @@
 // The type, help and unit of the metrics that arrive by remote write and OTLP. Senders repeat them, so they are kept
 // only in memory.
-import { limits } from '../../src/base/limits.ts'
-import { hashRange } from '../../src/model/label-bytes.ts'
-import { labelsFrom, type Labels } from '../../src/model/labels.ts'
-import type { Scope } from '../../src/model/scope.ts'
+import { limits } from '../../src/core/base/limits.ts'
+import { hashRange } from '../../src/core/model/label-bytes.ts'
+import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
+import type { Scope } from '../../src/core/model/scope.ts'
 import type { TargetMetadata } from '../bus/status.ts'
 
 type Entry = TargetMetadata['entries'][number]

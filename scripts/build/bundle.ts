@@ -7,23 +7,23 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown, type InputOptions, type OutputChunk, type OutputOptions, type PluginContext } from 'rolldown'
-import { appendAll } from '../../base/append-all.ts'
-import { unicodeEscape } from '../../base/escapes.ts'
-import { encodePlaces } from '../../ports/node/source-places.ts'
+import { appendAll } from '../../src/core/base/append-all.ts'
+import { unicodeEscape } from '../../src/core/base/escapes.ts'
+import { encodePlaces } from '../../src/core/ports/node/source-places.ts'
 import { compile } from './compile.ts'
 import { buildUi } from './ui.ts'
-import { inputsOf } from './inputs.js'
+import { inputsOf } from '../../src/cli/build-inputs.js'
 import { buildLibraries } from './libraries.ts'
 import { bundledLicences, licencesFile } from './licences.ts'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url)).slice(0, -1)
+const root = fileURLToPath(new URL('../..', import.meta.url)).slice(0, -1)
 const sources = join(root, 'src')
 /** The entry points of programs and threads, relative to src/. */
 const entries = {
   serve: 'cli/serve/main.ts',
   worker: 'server/worker.ts',
   history: 'server/history-thread.ts',
-  thread: 'ports/node/thread.ts',
+  thread: 'core/ports/node/thread.ts',
   tool: 'cli/tool/main.ts',
   alertmanager: 'cli/alertmanager/main.ts',
   pushgateway: 'cli/pushgateway/main.ts',
@@ -39,7 +39,7 @@ const entries = {
 const stages = {
   start: [entries.serve],
   storage: ['server/prometheus/configuration.ts', 'server/fallback-files.ts', 'server/storage/node-storage.ts'],
-  api: ['api/prometheus/prometheus-api.ts'],
+  api: ['web/api/prometheus/prometheus-api.ts'],
   roles: ['server/prometheus/roles.ts'],
   server: ['server/prometheus/server.ts'],
 }

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { isTemporaryClone, providePackages, unlinkTemporaryClone } from './global-install.js'
 import { nodeFor } from './own-node.js'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url))
+const root = fileURLToPath(new URL('../..', import.meta.url))
 unlinkTemporaryClone(root)
 // npm runs this file twice in its clone of a git address
 if (isTemporaryClone(root) && existsSync(`${root}dist/inputs.json`)) process.exit(0)

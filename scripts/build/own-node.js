@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { hasNodePackage, isNewEnough, oldestNode } from '../node-version.js'
+import { hasNodePackage, isNewEnough, oldestNode } from '../../src/cli/node-version.js'
 import { localEnvironment } from './global-install.js'
 
 /** The version that all tests use, and that packages include. */

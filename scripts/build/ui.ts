@@ -15,7 +15,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   const assets = join(target, 'assets')
   mkdirSync(assets, { recursive: true })
   const built = await rolldown({
-    input: join(sources, 'ui/main.tsx'),
+    input: join(sources, 'web/ui/main.tsx'),
     platform: 'browser',
     // pages are loaded by their names
     plugins: [viteImportGlobPlugin(), componentStyles()],
@@ -35,7 +35,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     minify: true,
   })
   await built.close()
-  const { css, fonts } = await globalStyles(join(sources, 'ui/design/base.css'))
+  const { css, fonts } = await globalStyles(join(sources, 'web/ui/design/base.css'))
   const styleName = hashedName('style.css', css)
   for (const [name, content] of [[styleName, css] as const, ...fonts]) writeFileSync(join(assets, name), content)
   // The browser would otherwise find the typeface only when it lays out the first text

@@ -1,6 +1,6 @@
 // Corrections to the mixins of kube-prometheus. Prometheus' own mixin has those for remote write since version 3.16,
 // and such newer texts are not changed.
-import { recordOf, recordsOf, type Json } from '../../dashboards/json.ts'
+import { recordOf, recordsOf, type Json } from '../../src/web/dashboards/json.ts'
 
 /**
  * Corrects the alert for failures of remote write, which compares failed samples with all samples. Older versions have

@@ -1,11 +1,11 @@
 // Updates the rules and dashboards for Kubernetes in the Helm chart from a checkout of
-// prometheus-operator/kube-prometheus: node src/cli/mixins/main.ts DIRECTORY They are from the mixins of Kubernetes,
+// prometheus-operator/kube-prometheus: node scripts/mixins/main.ts DIRECTORY They are from the mixins of Kubernetes,
 // node-exporter, kube-state-metrics, Prometheus and Alertmanager, which all have the Apache License 2.0.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
-import type { Json } from '../../dashboards/json.ts'
+import type { Json } from '../../src/web/dashboards/json.ts'
 import { correctedExpr, withOptionalCluster, withSendDurations } from './corrections.ts'
 
 type Rule = Readonly<{ alert?: string; record?: string; expr: string }>
@@ -13,7 +13,7 @@ type Group = Readonly<{ name: string; rules: readonly Rule[] }>
 type Manifest = Readonly<{ spec: Readonly<{ groups: readonly Group[] }> }>
 type ConfigMaps = Readonly<{ items: readonly Readonly<{ data: Readonly<Record<string, string>> }>[] }>
 
-const chart = join(import.meta.dirname, '../../../charts/promhive')
+const chart = join(import.meta.dirname, '../../charts/promhive')
 
 /**
  * Files of the chart, by the manifest that they are made from.
@@ -48,7 +48,7 @@ function takeMixins(from: string): void {
   mkdirSync(join(chart, 'rules'), { recursive: true })
   for (const [file, manifest] of Object.entries(ruleFiles)) {
     const { spec } = parse(read(`${manifest}-prometheusRule.yaml`)) as Manifest
-    const header = `# Made by src/cli/mixins/main.ts from ${credit}.\n# Changed: the selectors of Promhive's own job, and what src/cli/mixins/corrections.ts says.\n`
+    const header = `# Made by scripts/mixins/main.ts from ${credit}.\n# Changed: the selectors of Promhive's own job, and what scripts/mixins/corrections.ts says.\n`
     const groups = spec.groups.map((group) => ({
       ...group,
       rules: group.rules.map((rule) => ({ ...rule, expr: correctedExpr(rule.expr) })),
@@ -67,7 +67,7 @@ function takeMixins(from: string): void {
   }
   writeFileSync(
     join(chart, 'dashboards/NOTICE'),
-    `Made by src/cli/mixins/main.ts from ${credit}.\nChanged: the selectors of Promhive's own job, and what src/cli/mixins/corrections.ts says.\n`,
+    `Made by scripts/mixins/main.ts from ${credit}.\nChanged: the selectors of Promhive's own job, and what scripts/mixins/corrections.ts says.\n`,
   )
 }
 

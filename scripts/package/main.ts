@@ -6,15 +6,15 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildInfo } from '../../server/prometheus/build-info.ts'
-import { isBuilt } from '../build/inputs.js'
+import { buildInfo } from '../../src/server/prometheus/build-info.ts'
+import { isBuilt } from '../../src/cli/build-inputs.js'
 import { testedNode } from '../build/own-node.js'
-import { hasNodePackage } from '../node-version.js'
+import { hasNodePackage } from '../../src/cli/node-version.js'
 import { writeDebianPackage } from './debian.ts'
 import { includeNatsServer } from './nats-server.ts'
 import { writeProgramTree } from './program-tree.ts'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url))
+const root = fileURLToPath(new URL('../..', import.meta.url))
 const command: Command = new Command('npm run package --')
   .option('--output <directory>', 'where to write the packages', 'dist-packages')
   .option('--nats-server <file>', 'the program to include, default one that Go builds')
@@ -26,7 +26,7 @@ if (process.platform !== 'linux' || !hasNodePackage())
 const node = testedNode(root) ?? command.error('The Node for the packages cannot be installed.')
 
 // Build with the Node that the packages include, because cached compiled code works only in the Node that made it
-if (!quick || !isBuilt(root)) execFileSync(node, [join(root, 'src/cli/build/main.js')], { stdio: 'inherit' })
+if (!quick || !isBuilt(root)) execFileSync(node, [join(root, 'scripts/build/main.js')], { stdio: 'inherit' })
 
 const { version } = buildInfo
 const architecture = process.arch === 'x64' ? 'amd64' : 'arm64'

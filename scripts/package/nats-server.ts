@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, chmodSync, copyFileSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { findNatsServer, natsModule } from '../../../cluster/nats/managed/program.ts'
+import { findNatsServer, natsModule } from '../../cluster/nats/managed/program.ts'
 import { licencesFile } from '../build/licences.ts'
 
 /**

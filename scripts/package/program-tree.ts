@@ -1,7 +1,7 @@
 // The files of a self-contained installation: those of `npm pack`, the Node runtime, a launcher and the licences.
 import { cpSync, globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { shellSettings } from '../allocator.js'
+import { shellSettings } from '../../src/cli/allocator.js'
 import { bundledLicences, licenceOf, licencesFile, manifestOf } from '../build/licences.ts'
 import { releaseInfo } from '../build/release-info.js'
 

@@ -12,9 +12,9 @@
 //   dist/cli/chaos/       `promhive chaos`
 //   dist/lib/             what other programs import, with its types (see libraries.ts)
 //   dist/cli/worker.cjs   the program of a storage worker; history-thread.cjs that of the thread that reads a bucket
-// Beside each file: the code that V8 compiled (.code, see src/ports/node/load-built.js), and a table of source places
-// (.places). Directories have the same depth as in src/, so that relative paths to package.json or examples/ are valid
-// in both.
+// Beside each file: the code that V8 compiled (.code, see src/core/ports/node/load-built.js), and a table of source
+// places (.places). Directories have the same depth as in src/, so that relative paths to package.json or examples/ are
+// valid in both.
 const { readFileSync, statSync } = process.getBuiltinModule('node:fs')
 
 /** @typedef {[path: string, size: number, mtimeMs: number]} Input */

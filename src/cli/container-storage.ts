@@ -1,8 +1,8 @@
 // Warns if a server in one of Promhive's images keeps its data where it would be lost with the container.
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { ifUsable } from '../base/file-errors.ts'
-import type { Logger } from '../base/logger.ts'
+import { ifUsable } from '../core/base/file-errors.ts'
+import type { Logger } from '../core/base/logger.ts'
 
 /** @param path of the data, which need not exist yet. */
 export function warnOfTemporaryStorage(path: string, logger: Logger): void {

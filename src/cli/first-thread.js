@@ -1,6 +1,6 @@
 // Starts the thread of the first storage worker. Imported first, so that the thread loads its code while this thread
 // loads the rest.
-import { setThreadFlags, threadLimits } from '../ports/node/heap-flags.js'
+import { setThreadFlags, threadLimits } from '../core/ports/node/heap-flags.js'
 
 const [command = 'serve'] = process.argv.slice(2)
 export const isHelp = command === '--help' || command === '-h' || command === 'help'
@@ -9,7 +9,7 @@ export const isServe = command === 'serve' || (command.startsWith('-') && !isHel
 function startThread() {
   setThreadFlags()
   const { Worker } = process.getBuiltinModule('node:worker_threads')
-  return new Worker(new URL('../ports/node/worker-thread.js', import.meta.url), {
+  return new Worker(new URL('../core/ports/node/worker-thread.js', import.meta.url), {
     name: 'worker-1',
     resourceLimits: threadLimits,
   })

@@ -2,10 +2,10 @@
 // that it starts quickly. This file is plain JavaScript, because Node's type stripper takes 40 ms and 20 MB; the
 // modules that it loads come from the compile cache, without types.
 import { isHelp, isServe, threads } from './first-thread.js'
-import { isBuilt } from './build/inputs.js'
-import { detachFirstBuffer } from '../ports/node/detached-buffers.js'
-import { setLightFlags } from '../ports/node/heap-flags.js'
-import { loadProgram } from '../ports/node/load-built.js'
+import { isBuilt } from './build-inputs.js'
+import { detachFirstBuffer } from '../core/ports/node/detached-buffers.js'
+import { setLightFlags } from '../core/ports/node/heap-flags.js'
+import { loadProgram } from '../core/ports/node/load-built.js'
 
 // Not imported, here and in the modules above, because an import of node:fs also loads streams, for its exports
 const { existsSync } = process.getBuiltinModule('node:fs')

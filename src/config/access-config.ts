@@ -3,10 +3,10 @@
 // A running server keeps the previous file if the new one is invalid. So deleting something to revoke access must never
 // make the file invalid: a grant may name a token that no longer exists, and its lists may be empty.
 import { rights, type Right } from '../../protocols/http/caller.ts'
-import { isLegacyLabelName, quote } from '../model/labels.ts'
-import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../schema/schema.ts'
-import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
+import { isLegacyLabelName, quote } from '../core/model/labels.ts'
+import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../core/schema/schema.ts'
+import { isNull } from '../core/yaml/scalar.ts'
+import { parseYaml } from '../core/yaml/tree.ts'
 import { baseDirectoryOf } from './config-files.ts'
 import { jwtConfig, oidcConfig } from './provider-config.ts'
 

@@ -1,16 +1,16 @@
 // The `alerting` section. Source: prometheus config.AlertingConfig.
-import type { AlertingOptions, AlertmanagerOptions } from '../notifier/options.ts'
-import type { DiscoveryConfig } from '../discovery/open.ts'
-import type { Labels } from '../model/labels.ts'
-import { quote } from '../model/labels.ts'
-import type { NameValidation, RelabelRule } from '../relabel/rule.ts'
-import { discoveryFields, toDiscovery } from '../discovery/open.ts'
-import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../schema/http-client.ts'
+import type { AlertingOptions, AlertmanagerOptions } from '../alerting/notifier/options.ts'
+import type { DiscoveryConfig } from '../ingest/discovery/open.ts'
+import type { Labels } from '../core/model/labels.ts'
+import { quote } from '../core/model/labels.ts'
+import type { NameValidation, RelabelRule } from '../ingest/relabel/rule.ts'
+import { discoveryFields, toDiscovery } from '../ingest/discovery/open.ts'
+import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../core/schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
 import { checkStaticTargets } from './scrape-config.ts'
-import { sigv4Config, toSigV4Options } from '../schema/sigv4.ts'
-import { always, duration, field, list, oneOf, optional, struct, text } from '../schema/schema.ts'
-import type { Reader, ValueOf } from '../schema/schema.ts'
+import { sigv4Config, toSigV4Options } from '../core/schema/sigv4.ts'
+import { always, duration, field, list, oneOf, optional, struct, text } from '../core/schema/schema.ts'
+import type { Reader, ValueOf } from '../core/schema/schema.ts'
 
 const alertmanagerConfig = struct(
   'config.AlertmanagerConfig',

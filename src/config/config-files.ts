@@ -1,8 +1,8 @@
 // File access for all parts of the configuration.
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { decodeText } from '../base/text-file.ts'
-import type { ConfigProblem } from '../schema/problem.ts'
-import type { Environment } from '../yaml/environment.ts'
+import { messageOf, PromhiveError } from '../core/base/errors.ts'
+import { decodeText } from '../core/base/text-file.ts'
+import type { ConfigProblem } from '../core/schema/problem.ts'
+import type { Environment } from '../core/yaml/environment.ts'
 
 export type ConfigFiles = Readonly<{
   /** Throws if the file can't be read. */

@@ -1,11 +1,11 @@
 // Parses command lines like kingpin, which Prometheus' programs use: `--flag=value`, `--flag value`,
 // and `--flag` or `--no-flag` for booleans.
 // Flags are defined in tables; those of serve are in serve-flags.ts.
-import { parseDuration, printDuration } from '../model/duration.ts'
-import { quote } from '../model/labels.ts'
-import { nearestName } from '../schema/problem.ts'
-import { printGoDuration, readGoDuration } from '../model/go-duration.ts'
-import { printSize, readSize } from '../schema/quantity.ts'
+import { parseDuration, printDuration } from '../core/model/duration.ts'
+import { quote } from '../core/model/labels.ts'
+import { nearestName } from '../core/schema/problem.ts'
+import { printGoDuration, readGoDuration } from '../core/model/go-duration.ts'
+import { printSize, readSize } from '../core/schema/quantity.ts'
 
 /**
  * The type of a flag's value. A `duration` has Prometheus' syntax and a `goDuration` Go's; both become ms. A `size`

@@ -3,10 +3,10 @@
 //
 // Source: prometheus config.GlobalConfig. Names such as 'config.plain' are its Go types, which appear in error
 // messages.
-import { isLegacyLabelName, labelsFromObject, quote } from '../model/labels.ts'
-import type { Labels } from '../model/labels.ts'
-import type { NameValidation } from '../relabel/rule.ts'
-import { protoFirstScrapeProtocols, scrapeProtocols } from '../scrape/options.ts'
+import { isLegacyLabelName, labelsFromObject, quote } from '../core/model/labels.ts'
+import type { Labels } from '../core/model/labels.ts'
+import type { NameValidation } from '../ingest/relabel/rule.ts'
+import { protoFirstScrapeProtocols, scrapeProtocols } from '../ingest/scrape/options.ts'
 import {
   bool,
   duration,
@@ -21,8 +21,8 @@ import {
   struct,
   text,
   uint,
-} from '../schema/schema.ts'
-import type { Reader, Report, Schema, ValueOf } from '../schema/schema.ts'
+} from '../core/schema/schema.ts'
+import type { Reader, Report, Schema, ValueOf } from '../core/schema/schema.ts'
 
 /** '' if not set. */
 export const nameValidation: Schema<NameValidation | ''> = {

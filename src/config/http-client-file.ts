@@ -1,12 +1,12 @@
 // Files that contain only HTTP client settings, for the tools' --http.config.file.
-import type { HttpClientOptions } from '../model/http-options.ts'
-import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
-import { httpClientConfig, toHttpClientOptions } from '../schema/http-client.ts'
-import type { ConfigProblem } from '../schema/problem.ts'
+import type { HttpClientOptions } from '../core/model/http-options.ts'
+import { isNull } from '../core/yaml/scalar.ts'
+import { parseYaml } from '../core/yaml/tree.ts'
+import { httpClientConfig, toHttpClientOptions } from '../core/schema/http-client.ts'
+import type { ConfigProblem } from '../core/schema/problem.ts'
 import { baseDirectoryOf, readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
-import { Reader } from '../schema/schema.ts'
+import { Reader } from '../core/schema/schema.ts'
 
 /** Parses the file. Paths in it are relative to its directory. */
 export function parseHttpClientConfig(

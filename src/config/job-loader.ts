@@ -1,13 +1,13 @@
 // Collects the jobs of prometheus.yml and of its scrape_config_files, for one load. It takes over those of the previous
 // load that have the same text in the same file. That is right only if the `global` section and the environment
 // variables are the same too, which the caller must check.
-import { freezeDeep } from '../base/freeze.ts'
-import type { Secret } from '../base/secret.ts'
-import type { Steps } from '../base/steps.ts'
-import { quote } from '../model/labels.ts'
-import { printYamlSteps } from '../schema/dump.ts'
-import type { Reader } from '../schema/schema.ts'
-import { parseYamlSteps, type YamlTree } from '../yaml/tree.ts'
+import { freezeDeep } from '../core/base/freeze.ts'
+import type { Secret } from '../core/base/secret.ts'
+import type { Steps } from '../core/base/steps.ts'
+import { quote } from '../core/model/labels.ts'
+import { printYamlSteps } from '../core/schema/dump.ts'
+import type { Reader } from '../core/schema/schema.ts'
+import { parseYamlSteps, type YamlTree } from '../core/yaml/tree.ts'
 import type { GlobalDefaults } from './global-config.ts'
 import { finishScrapeConfig, scrapeConfig, type ScrapeJob, type ScrapeValue } from './scrape-config.ts'
 

@@ -1,6 +1,6 @@
 // A server's configuration, with all files that it refers to.
-import type { SeriesLimits } from '../model/series-limits.ts'
-import type { RuleGroup } from '../rules/options.ts'
+import type { SeriesLimits } from '../core/model/series-limits.ts'
+import type { RuleGroup } from '../alerting/rules/options.ts'
 import type { PrometheusConfig } from './prometheus-config.ts'
 import type { KnownRuleFiles } from './rule-files.ts'
 import type { TenantLimits } from './tenant-limits.ts'

@@ -4,9 +4,9 @@
 // targets (cluster/placement/work-owner.ts).
 import type { Loaded } from './loaded.ts'
 import type { ScrapeJob } from './scrape-config.ts'
-import { labelValue, withLabel } from '../model/labels.ts'
-import { isLoopbackUrl } from '../model/net/url.ts'
-import type { TargetGroup } from '../model/target-group.ts'
+import { labelValue, withLabel } from '../core/model/labels.ts'
+import { isLoopbackUrl } from '../core/model/net/url.ts'
+import type { TargetGroup } from '../core/model/target-group.ts'
 
 /** Other exporters of the first machine, such as that of a database, need not run on every node. */
 const jobsOfEveryNode = ['promhive', 'alertmanager', 'node']

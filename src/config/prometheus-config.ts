@@ -7,39 +7,39 @@
 // Generators (`Steps`) yield now and then, so that a reload of a large file does not block the server. `finishSteps`
 // runs one to its end at once. The other `finish…` functions check a section and add its defaults; a `Reader` collects
 // their problems. A `JobLoader` skips the parsing of jobs whose text is the same as in the previous load.
-import { appendAll } from '../base/append-all.ts'
-import { freezeDeep } from '../base/freeze.ts'
-import { sameValue, Secret } from '../base/secret.ts'
-import { finishSteps, type Steps } from '../base/steps.ts'
+import { appendAll } from '../core/base/append-all.ts'
+import { freezeDeep } from '../core/base/freeze.ts'
+import { sameValue, Secret } from '../core/base/secret.ts'
+import { finishSteps, type Steps } from '../core/base/steps.ts'
 import { prometheusConfig, type PrometheusValue } from './prometheus-schema.ts'
-import { messageOf } from '../base/errors.ts'
-import type { AlertingOptions } from '../notifier/options.ts'
-import { quote } from '../model/labels.ts'
-import type { Labels } from '../model/labels.ts'
-import type { NameValidation, RelabelRule } from '../relabel/rule.ts'
-import { isNull } from '../yaml/scalar.ts'
+import { messageOf } from '../core/base/errors.ts'
+import type { AlertingOptions } from '../alerting/notifier/options.ts'
+import { quote } from '../core/model/labels.ts'
+import type { Labels } from '../core/model/labels.ts'
+import type { NameValidation, RelabelRule } from '../ingest/relabel/rule.ts'
+import { isNull } from '../core/yaml/scalar.ts'
 import { finishAlerting } from './alerting-config.ts'
 import type { AlertmanagerDiscovery } from './alerting-config.ts'
 import { type ConfigFiles, baseDirectoryOf, readText } from './config-files.ts'
-import { DumpMap, printYamlSteps } from '../schema/dump.ts'
+import { DumpMap, printYamlSteps } from '../core/schema/dump.ts'
 import { escapeInExternalLabels, finishGlobal } from './global-config.ts'
 import type { ConfigFeatures, GlobalDefaults } from './global-config.ts'
-import type { ConfigProblem } from '../schema/problem.ts'
+import type { ConfigProblem } from '../core/schema/problem.ts'
 import { checkUniqueNames, checkWriteModes, finishRemoteRead, finishRemoteWrite } from './remote-config.ts'
 import type { RemoteReadOptions, RemoteWriteOptions } from './remote-config.ts'
-import { Reader, field, readSteps, struct } from '../schema/schema.ts'
+import { Reader, field, readSteps, struct } from '../core/schema/schema.ts'
 import { globalEscapingProblem, scrapeConfigList, type ScrapeJob } from './scrape-config.ts'
 import { JobLoader, type KnownJobs, type LoadedJob } from './job-loader.ts'
 import { finishOtlp, finishStorage, finishTracing, translationProblem } from './storage-config.ts'
 import type { OtlpOptions, RetentionDefault, StorageOptions, TracingOptions } from './storage-config.ts'
-import { expandEnvironment, variableNamesIn, type Environment } from '../yaml/environment.ts'
+import { expandEnvironment, variableNamesIn, type Environment } from '../core/yaml/environment.ts'
 import {
   missingFlagWarnings,
   neverExpandedWarnings,
   otherSyntaxWarnings,
   variableUseOf,
   type VariableUse,
-} from '../schema/variables.ts'
+} from '../core/schema/variables.ts'
 
 const scrapeConfigFile = struct('config.ScrapeConfigs', { scrape_configs: field(scrapeConfigList) })
 

@@ -3,9 +3,9 @@ import { remoteReadList, remoteWriteList } from './remote-config.ts'
 import { storageConfig, tracingConfig, otlpConfig } from './storage-config.ts'
 import { globalConfig, runtimeConfig } from './global-config.ts'
 import { scrapeConfigList } from './scrape-config.ts'
-import { quote } from '../model/labels.ts'
-import { always, field, filePath, list, struct } from '../schema/schema.ts'
-import type { ValueOf } from '../schema/schema.ts'
+import { quote } from '../core/model/labels.ts'
+import { always, field, filePath, list, struct } from '../core/schema/schema.ts'
+import type { ValueOf } from '../core/schema/schema.ts'
 import { alertingConfig } from './alerting-config.ts'
 
 /** Only the last segment may contain a *, and only one. */

@@ -1,7 +1,7 @@
 // The sections `oidc` and `jwt` of the access file: the providers whose word about a caller's name and groups is
 // trusted.
-import { quote } from '../model/labels.ts'
-import { checkHttpClient, httpClientFields } from '../schema/http-client.ts'
+import { quote } from '../core/model/labels.ts'
+import { checkHttpClient, httpClientFields } from '../core/schema/http-client.ts'
 import {
   bool,
   duration,
@@ -14,7 +14,7 @@ import {
   type FieldsValue,
   type Report,
   type ValueOf,
-} from '../schema/schema.ts'
+} from '../core/schema/schema.ts'
 
 const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
 const names = list(name, '[]string', 'a name must not be empty')

@@ -1,5 +1,5 @@
 // The flags of `promhive pushgateway`: Pushgateway's own, with its defaults. Source: pushgateway main.go.
-import { regexProblem } from '../model/regex.ts'
+import { regexProblem } from '../core/model/regex.ts'
 import { parseFlags, printFlag, type FlagValues } from './flag-parser.ts'
 import { printFlagHelp } from './help/flag-help.ts'
 import { pushgatewayHelp } from './help/server-help.ts'

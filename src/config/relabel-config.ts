@@ -1,14 +1,14 @@
 // relabel_configs, wherever the configuration contains them. Source: prometheus model/relabel.
-import { isLegacyLabelName, quote } from '../model/labels.ts'
-import { isMetricType, metricTypeLabel } from '../model/metadata.ts'
-import { regexProblem } from '../model/regex.ts'
-import { isTemplate } from '../relabel/relabel.ts'
-import { defaultRelabelRule, relabelActions } from '../relabel/rule.ts'
-import type { NameValidation, RelabelAction, RelabelRule } from '../relabel/rule.ts'
-import { isNull } from '../yaml/scalar.ts'
-import { FlowList } from '../schema/dump.ts'
-import { always, field, isValidName, list, nullableList, struct, text, uint64 } from '../schema/schema.ts'
-import type { Reader, Report, Schema, ValueOf } from '../schema/schema.ts'
+import { isLegacyLabelName, quote } from '../core/model/labels.ts'
+import { isMetricType, metricTypeLabel } from '../core/model/metadata.ts'
+import { regexProblem } from '../core/model/regex.ts'
+import { isTemplate } from '../ingest/relabel/relabel.ts'
+import { defaultRelabelRule, relabelActions } from '../ingest/relabel/rule.ts'
+import type { NameValidation, RelabelAction, RelabelRule } from '../ingest/relabel/rule.ts'
+import { isNull } from '../core/yaml/scalar.ts'
+import { FlowList } from '../core/schema/dump.ts'
+import { always, field, isValidName, list, nullableList, struct, text, uint64 } from '../core/schema/schema.ts'
+import type { Reader, Report, Schema, ValueOf } from '../core/schema/schema.ts'
 
 /** Null if the key is missing: some actions forbid the key even with its default value. */
 const regexText = text({ check: (source) => regexProblem(source, { anchored: true, isTrusted: true }) })
@@ -59,8 +59,8 @@ export function relabelConfigs(nullItem: string): Schema<readonly RelabelValue[]
 const legacyTemplate = /^(?!\d)(?:\$?\w|\$\{\w+\})+$/
 
 /**
- * Converts rules to those of src/relabel. Combinations of keys are checked here and not during reading, because the
- * checks depend on the validation scheme of the surrounding job.
+ * Converts rules to those of src/ingest/relabel. Combinations of keys are checked here and not during reading, because
+ * the checks depend on the validation scheme of the surrounding job.
  */
 export function toRelabelRules(
   values: readonly RelabelValue[],

@@ -1,8 +1,8 @@
 // `remote_write` and `remote_read`. Source: prometheus config.RemoteWriteConfig, storage/remote/azuread.
-import { quote } from '../model/labels.ts'
-import type { NameValidation } from '../relabel/rule.ts'
-import { sigv4Config, toSigV4Options } from '../schema/sigv4.ts'
-import { checkHttpClient, httpClientFields, reservedHeaders, toHttpClientOptions } from '../schema/http-client.ts'
+import { quote } from '../core/model/labels.ts'
+import type { NameValidation } from '../ingest/relabel/rule.ts'
+import { sigv4Config, toSigV4Options } from '../core/schema/sigv4.ts'
+import { checkHttpClient, httpClientFields, reservedHeaders, toHttpClientOptions } from '../core/schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
 import {
   always,
@@ -19,8 +19,8 @@ import {
   text,
   uint,
   url,
-} from '../schema/schema.ts'
-import type { Reader, Report, ValueOf } from '../schema/schema.ts'
+} from '../core/schema/schema.ts'
+import type { Reader, Report, ValueOf } from '../core/schema/schema.ts'
 
 /** Headers that remote write or the HTTP client itself sets. @see prometheus config reservedHeaders */
 const reserved = new Set(Array.from(reservedHeaders, (name) => name.toLowerCase()))

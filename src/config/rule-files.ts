@@ -1,9 +1,9 @@
 // Rule files: groups of recording and alerting rules. Source: prometheus model/rulefmt.
 // The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor
 // templates.
-import { appendAll } from '../base/append-all.ts'
-import { crc32c } from '../base/crc32c.ts'
-import { finishSteps, type Steps } from '../base/steps.ts'
+import { appendAll } from '../core/base/append-all.ts'
+import { crc32c } from '../core/base/crc32c.ts'
+import { finishSteps, type Steps } from '../core/base/steps.ts'
 import {
   isLegacyLabelName,
   isLegacyMetricName,
@@ -12,13 +12,13 @@ import {
   labelValue,
   quote,
   type Labels,
-} from '../model/labels.ts'
-import { isMetricType } from '../model/metadata.ts'
-import type { NameValidation } from '../relabel/rule.ts'
-import type { RuleGroup, RuleOptions, RulePairs } from '../rules/options.ts'
-import { isNull } from '../yaml/scalar.ts'
-import { parseYamlSteps, type YamlNode } from '../yaml/tree.ts'
-import type { ConfigProblem } from '../schema/problem.ts'
+} from '../core/model/labels.ts'
+import { isMetricType } from '../core/model/metadata.ts'
+import type { NameValidation } from '../ingest/relabel/rule.ts'
+import type { RuleGroup, RuleOptions, RulePairs } from '../alerting/rules/options.ts'
+import { isNull } from '../core/yaml/scalar.ts'
+import { parseYamlSteps, type YamlNode } from '../core/yaml/tree.ts'
+import type { ConfigProblem } from '../core/schema/problem.ts'
 import { readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
 import {
@@ -34,10 +34,10 @@ import {
   readSteps,
   struct,
   text,
-} from '../schema/schema.ts'
-import type { ValueOf, Where } from '../schema/schema.ts'
-import type { Dump } from '../schema/dump.ts'
-import { neverExpandedWarnings } from '../schema/variables.ts'
+} from '../core/schema/schema.ts'
+import type { ValueOf, Where } from '../core/schema/schema.ts'
+import type { Dump } from '../core/schema/dump.ts'
+import { neverExpandedWarnings } from '../core/schema/variables.ts'
 
 const metadata = struct('metadata.Metadata', { type: field(text()), unit: field(text()), help: field(text()) })
 const rule = struct('rulefmt.Rule', {

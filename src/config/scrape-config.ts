@@ -1,16 +1,16 @@
 // An entry of `scrape_configs`: its table, the settings that it inherits from `global`, and the conversion to options
 // of a scrape job.
 // Source: prometheus config.ScrapeConfig.
-import type { DiscoveryConfig } from '../discovery/open.ts'
-import { quote } from '../model/labels.ts'
-import type { NameValidation } from '../relabel/rule.ts'
-import { defaultScrapeProtocols, escapingSchemes, protoFirstScrapeProtocols } from '../scrape/options.ts'
-import type { EscapingScheme, ScrapeOptions, ScrapeProtocol } from '../scrape/options.ts'
-import { discoveryFields, toDiscovery } from '../discovery/open.ts'
-import type { StaticGroup } from '../discovery/mechanisms/static.ts'
+import type { DiscoveryConfig } from '../ingest/discovery/open.ts'
+import { quote } from '../core/model/labels.ts'
+import type { NameValidation } from '../ingest/relabel/rule.ts'
+import { defaultScrapeProtocols, escapingSchemes, protoFirstScrapeProtocols } from '../ingest/scrape/options.ts'
+import type { EscapingScheme, ScrapeOptions, ScrapeProtocol } from '../ingest/scrape/options.ts'
+import { discoveryFields, toDiscovery } from '../ingest/discovery/open.ts'
+import type { StaticGroup } from '../ingest/discovery/mechanisms/static.ts'
 import { limitFields, nameValidation, protocolProblem, protocolsProblem, scrapeProtocolList } from './global-config.ts'
 import type { GlobalDefaults } from './global-config.ts'
-import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../schema/http-client.ts'
+import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../core/schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
 import {
   always,
@@ -25,8 +25,8 @@ import {
   struct,
   text,
   uint,
-} from '../schema/schema.ts'
-import type { Reader, Report, ValueOf } from '../schema/schema.ts'
+} from '../core/schema/schema.ts'
+import type { Reader, Report, ValueOf } from '../core/schema/schema.ts'
 
 const emptyTargetRule = 'empty or null target relabeling rule in scrape config'
 const emptyMetricRule = 'empty or null metric relabeling rule in scrape config'

@@ -1,9 +1,9 @@
 // The file of --storage.limits.file.
-import { utf8Bytes } from '../base/bytes.ts'
-import { limits } from '../base/limits.ts'
-import { quote } from '../model/labels.ts'
-import { byMemory, byTotal, type SeriesLimits } from '../model/series-limits.ts'
-import type { ConfigProblem } from '../schema/problem.ts'
+import { utf8Bytes } from '../core/base/bytes.ts'
+import { limits } from '../core/base/limits.ts'
+import { quote } from '../core/model/labels.ts'
+import { byMemory, byTotal, type SeriesLimits } from '../core/model/series-limits.ts'
+import type { ConfigProblem } from '../core/schema/problem.ts'
 import {
   bool,
   duration,
@@ -17,9 +17,9 @@ import {
   uint,
   type Schema,
   type ValueOf,
-} from '../schema/schema.ts'
-import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
+} from '../core/schema/schema.ts'
+import { isNull } from '../core/yaml/scalar.ts'
+import { parseYaml } from '../core/yaml/tree.ts'
 import { baseDirectoryOf, readText, type ConfigFiles } from './config-files.ts'
 import { defaultTenantLimit, type TenantLimit, type TenantLimits } from './tenant-limits.ts'
 

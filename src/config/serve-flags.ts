@@ -3,10 +3,10 @@
 //
 // A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts). In the
 // options, `initial` is the default. Flags in `onlyIn('agent', …)` need --agent, and those of 'server' exclude it.
-import { printDuration } from '../model/duration.ts'
-import { quote } from '../model/labels.ts'
-import { regexProblem } from '../model/regex.ts'
-import { redactUrl, withoutCredentials } from '../model/net/url.ts'
+import { printDuration } from '../core/model/duration.ts'
+import { quote } from '../core/model/labels.ts'
+import { regexProblem } from '../core/model/regex.ts'
+import { redactUrl, withoutCredentials } from '../core/model/net/url.ts'
 import { embeddedAlertmanagerFlagTable } from './alertmanager/embedded-flags.ts'
 import { readFeatures, type FeatureName } from './features.ts'
 import { parseFlags, printFlag, type FlagSpec, type FlagValues } from './flag-parser.ts'

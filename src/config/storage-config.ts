@@ -1,8 +1,8 @@
 // `storage`, `tracing` and `otlp`. Source: prometheus config.TSDBConfig, TracingConfig, OTLPConfig.
-import { quote } from '../model/labels.ts'
-import { plainOptions } from '../schema/plain-options.ts'
-import { printSize } from '../schema/quantity.ts'
-import { tlsConfig, toTlsOptions } from '../schema/http-client.ts'
+import { quote } from '../core/model/labels.ts'
+import { plainOptions } from '../core/schema/plain-options.ts'
+import { printSize } from '../core/schema/quantity.ts'
+import { tlsConfig, toTlsOptions } from '../core/schema/http-client.ts'
 import { checkHeaders } from './remote-config.ts'
 import {
   address,
@@ -19,8 +19,8 @@ import {
   size,
   struct,
   text,
-} from '../schema/schema.ts'
-import type { ValueOf } from '../schema/schema.ts'
+} from '../core/schema/schema.ts'
+import type { ValueOf } from '../core/schema/schema.ts'
 
 const retentionConfig = struct(
   'config.plain',

@@ -1,4 +1,4 @@
-// Limits of what each tenant may make the server do. Those of its series are in src/model/series-limits.ts.
+// Limits of what each tenant may make the server do. Those of its series are in src/core/model/series-limits.ts.
 
 /** 0 means no limit. `queriesMax` is that of concurrent queries on one node. */
 export type TenantLimit = Readonly<{ rulesMax: number; ruleIntervalMsMin: number; queriesMax: number }>

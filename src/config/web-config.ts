@@ -1,9 +1,9 @@
 // The file of --web.config.file: TLS, headers and users of the web server. Source: prometheus/exporter-toolkit web.
-import { quote } from '../model/labels.ts'
-import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
+import { quote } from '../core/model/labels.ts'
+import { isNull } from '../core/yaml/scalar.ts'
+import { parseYaml } from '../core/yaml/tree.ts'
 import { baseDirectoryOf } from './config-files.ts'
-import { plainOptions } from '../schema/plain-options.ts'
+import { plainOptions } from '../core/schema/plain-options.ts'
 import {
   Reader,
   bool,
@@ -18,8 +18,8 @@ import {
   secret,
   struct,
   text,
-} from '../schema/schema.ts'
-import type { Report, ValueOf } from '../schema/schema.ts'
+} from '../core/schema/schema.ts'
+import type { Report, ValueOf } from '../core/schema/schema.ts'
 
 const clientAuths = [
   'NoClientCert',

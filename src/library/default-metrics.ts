@@ -2,7 +2,7 @@
 import { monitorEventLoopDelay, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import type { MetricRegistry } from './client/registry.ts'
-import { dataBytes, openFiles, openFilesMax, virtualBytes } from '../ports/node/process-facts.ts'
+import { dataBytes, openFiles, openFilesMax, virtualBytes } from '../core/ports/node/process-facts.ts'
 
 export type DefaultMetricsOptions = Readonly<{
   /** Buckets for the duration of garbage collections. */

@@ -1,9 +1,9 @@
 // The pages of an exporter: metrics, probes, a landing page, and a health check.
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { plain, plainError } from '../api/edge/envelope.ts'
-import { escapeHtml } from '../api/edge/escape-html.ts'
-import type { Route, Surface } from '../api/edge/routes.ts'
+import { messageOf, PromhiveError } from '../core/base/errors.ts'
+import type { Logger } from '../core/base/logger.ts'
+import { plain, plainError } from '../web/api/edge/envelope.ts'
+import { escapeHtml } from '../web/api/edge/escape-html.ts'
+import type { Route, Surface } from '../web/api/edge/routes.ts'
 import { Registry } from './client.ts'
 import { metricsHandler } from './http-handler.ts'
 

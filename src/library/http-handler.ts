@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { promisify } from 'node:util'
 import zlib from 'node:zlib'
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from '../core/base/errors.ts'
 import type { Counter, Gauge } from './client/instruments.ts'
 import { AlreadyRegisteredError } from './client/metric-error.ts'
 import { negotiate } from '../../protocols/exposition/negotiation.ts'

@@ -1,9 +1,9 @@
 // Metrics of all processes of node:cluster. The primary process asks the workers, and adds up their answers.
 import cluster from 'node:cluster'
-import { appendAll } from '../base/append-all.ts'
-import { messageOf } from '../base/errors.ts'
-import { largest, smallest } from '../base/extremes.ts'
-import { pushTo } from '../base/multi-map.ts'
+import { appendAll } from '../core/base/append-all.ts'
+import { messageOf } from '../core/base/errors.ts'
+import { largest, smallest } from '../core/base/extremes.ts'
+import { pushTo } from '../core/base/multi-map.ts'
 import {
   register,
   Registry,

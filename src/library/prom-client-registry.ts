@@ -4,7 +4,7 @@ import { TextWriter } from '../../protocols/exposition/text-writer.ts'
 import { SampleList } from '../../protocols/exposition/sample-list.ts'
 import type { FamilyWriter, RowLabels } from '../../protocols/exposition/family-writer.ts'
 import { writeFamilies } from '../../protocols/exposition/write.ts'
-import { utf8Bytes } from '../base/bytes.ts'
+import { utf8Bytes } from '../core/base/bytes.ts'
 import type { Instrument } from './client/metric.ts'
 import { escapeValue, putBytes } from '../../protocols/exposition/text-writer.ts'
 

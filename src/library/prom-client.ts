@@ -1,5 +1,5 @@
 // `promhive/prom-client`: code for prom-client works after changing the import. docs/client.md lists the differences.
-import { isLegacyMetricName } from '../model/labels.ts'
+import { isLegacyMetricName } from '../core/model/labels.ts'
 import { MetricRegistry } from './client/registry.ts'
 import type { Instrument } from './client/metric.ts'
 import { collectDefaultMetrics as collect } from './default-metrics.ts'

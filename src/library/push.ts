@@ -1,12 +1,12 @@
 // For programs that cannot be scraped: sends the metrics of a registry to a Pushgateway, or to a Prometheus by remote
 // write.
 import snappy from 'snappyjs'
-import { messageOf } from '../base/errors.ts'
-import { labelsFrom } from '../model/labels.ts'
-import type { MetricType } from '../model/metadata.ts'
+import { messageOf } from '../core/base/errors.ts'
+import { labelsFrom } from '../core/model/labels.ts'
+import type { MetricType } from '../core/model/metadata.ts'
 import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { MetricRegistry } from './client/registry.ts'
-import { doubledWaitMs } from '../base/back-off.ts'
+import { doubledWaitMs } from '../core/base/back-off.ts'
 
 export type SendOptions = Readonly<{
   headers?: Readonly<Record<string, string>>

@@ -1,7 +1,7 @@
 // Makes the result of an aggregation from its partial result.
-import type { Histogram } from '../model/histogram.ts'
-import { compact, divide } from '../model/histogram-arithmetic.ts'
-import { finishSum } from '../model/histogram-sum.ts'
+import type { Histogram } from '../core/model/histogram.ts'
+import { compact, divide } from '../core/model/histogram-arithmetic.ts'
+import { finishSum } from '../core/model/histogram-sum.ts'
 import {
   Accumulator,
   Grouping,

@@ -6,11 +6,11 @@
 // `from`, with a `presence` of 0 at steps without a sample; `base` is the first cell of its group. `rest` is the
 // compensation of a Kahan–Neumaier sum: the rounding error so far. `x !== x` tests for NaN.
 import { addInPlace } from './functions/histogram-kernels.ts'
-import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
-import { counterReset, type Histogram } from '../model/histogram.ts'
-import { divide, multiply, overflows } from '../model/histogram-arithmetic.ts'
-import { addToSum, mergeSums, startSum, type HistogramSum } from '../model/histogram-sum.ts'
-import { labelsKey, metricName, onlyLabels, trimmed, valuesKey, type Labels } from '../model/labels.ts'
+import { keyBytes, labelSetBytes } from '../core/base/query-memory/estimate.ts'
+import { counterReset, type Histogram } from '../core/model/histogram.ts'
+import { divide, multiply, overflows } from '../core/model/histogram-arithmetic.ts'
+import { addToSum, mergeSums, startSum, type HistogramSum } from '../core/model/histogram-sum.ts'
+import { labelsKey, metricName, onlyLabels, trimmed, valuesKey, type Labels } from '../core/model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'
 import type { Budget } from './budget.ts'

@@ -1,9 +1,9 @@
 // Warnings and infos of a query. Equal texts are reported once, with the position of the last one.
 // Details and the position `(line:column)` are added when the texts are printed. Texts: prometheus
 // util/annotations/annotations.go.
-import { quote } from '../model/labels.ts'
-import { momentOf, printMoment } from '../model/moment.ts'
-import { formatFloatE, formatFloatG } from '../model/number-text.ts'
+import { quote } from '../core/model/labels.ts'
+import { momentOf, printMoment } from '../core/model/moment.ts'
+import { formatFloatE, formatFloatG } from '../core/model/number-text.ts'
 import type { Span } from './ast.ts'
 import { printPosition } from './parse/parse.ts'
 

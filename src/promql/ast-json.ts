@@ -1,7 +1,7 @@
 // Converts a syntax tree to the JSON of /api/v1/parse_query, for tree views and editors.
 
-import type { Matcher } from '../model/matcher.ts'
-import { formatFloatF } from '../model/number-text.ts'
+import type { Matcher } from '../core/model/matcher.ts'
+import { formatFloatF } from '../core/model/number-text.ts'
 import type { AtModifier, DurationExpr, Expr, VectorSelector } from './ast.ts'
 import { functionSignatures } from './functions/signatures.ts'
 

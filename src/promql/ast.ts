@@ -1,4 +1,4 @@
-import type { Matcher } from '../model/matcher.ts'
+import type { Matcher } from '../core/model/matcher.ts'
 
 /** Half-open range of UTF-16 offsets into the query text. */
 export type Span = Readonly<{ from: number; to: number }>

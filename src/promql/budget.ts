@@ -3,8 +3,8 @@
 //   samples   `take` and `give` count those that the query holds
 //   memory    `reserve` and `release` count estimated bytes; `settle` replaces the estimates by a measurement
 //   time      `tick` counts work, and now and then calls `poll`, which checks the deadline and cancellation
-import { PromhiveError, type QueryFailure } from '../base/errors.ts'
-import type { MemoryAccount } from '../base/query-memory/account.ts'
+import { PromhiveError, type QueryFailure } from '../core/base/errors.ts'
+import type { MemoryAccount } from '../core/base/query-memory/account.ts'
 
 export type BudgetOptions = Readonly<{
   /** --query.max-samples: samples in memory at the same time. */

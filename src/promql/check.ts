@@ -1,7 +1,7 @@
 // Checks the types of a query: which expressions may be used where.
 
-import { quote } from '../model/labels.ts'
-import { compileMatcher } from '../model/matching.ts'
+import { quote } from '../core/model/labels.ts'
+import { compileMatcher } from '../core/model/matching.ts'
 import type { Aggregate, Binary, Call, Expr, Problem, Span, ValueType, VectorMatching, VectorSelector } from './ast.ts'
 import { functionSignatures } from './functions/signatures.ts'
 

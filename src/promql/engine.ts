@@ -22,14 +22,14 @@
 //   - Memory that grows with the data is reserved with the budget before it is allocated.
 //   - Every loop that grows with the data reports to the budget. So cancelling takes milliseconds, and long work pauses
 //     for other work.
-import type { SeriesSource } from '../model/samples.ts'
+import type { SeriesSource } from '../core/model/samples.ts'
 import type { Budget } from './budget.ts'
 import { Evaluation } from './evaluate.ts'
 import { leafSteps, type LeafResult } from './leaf/leaf.ts'
 import type { Plan } from './plan/node.ts'
 import { surveyedSliceCount, surveyLeaves, withoutStop } from './plan/slicing.ts'
 import type { QueryResult } from './result.ts'
-import { finishSteps, type Steps } from '../base/steps.ts'
+import { finishSteps, type Steps } from '../core/base/steps.ts'
 
 export { Annotations } from './annotations.ts'
 export { Budget, type BudgetOptions } from './budget.ts'

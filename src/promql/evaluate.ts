@@ -8,9 +8,9 @@
 //
 // Annotations are the warnings and infos of a result. They point to `spans`, positions in the query: first that of the
 // node itself, and then those of its arguments.
-import { PromhiveError } from '../base/errors.ts'
-import { compareLabels } from '../model/labels.ts'
-import { formatFloatG } from '../model/number-text.ts'
+import { PromhiveError } from '../core/base/errors.ts'
+import { compareLabels } from '../core/model/labels.ts'
+import { formatFloatG } from '../core/model/number-text.ts'
 import { aggregateVector, finishPart, isAccumulated } from './aggregate-result.ts'
 import type { AccumulatedOp } from './aggregation.ts'
 import { Annotations, type Annotation } from './annotations.ts'
@@ -40,7 +40,7 @@ import {
   type Operand,
   type SeriesOperation,
 } from './series-operations.ts'
-import { finishSteps, type Steps } from '../base/steps.ts'
+import { finishSteps, type Steps } from '../core/base/steps.ts'
 import { firstStepOf } from './plan/slicing.ts'
 import { samplesOfSlices, type Slice } from './sliced-vector.ts'
 import { mergeSubqueryRead, subqueryCall } from './subquery.ts'

@@ -5,11 +5,11 @@
 //
 // A label is added only where something above needs it, because it costs time for each series.
 // Series that have the label already, such as those of other servers, keep theirs.
-import { PromhiveError } from '../base/errors.ts'
-import { escapeRegex } from '../base/escapes.ts'
-import { labelPairs, labelsFrom, type Labels } from '../model/labels.ts'
-import type { Matcher } from '../model/matcher.ts'
-import { compileMatcher } from '../model/matching.ts'
+import { PromhiveError } from '../core/base/errors.ts'
+import { escapeRegex } from '../core/base/escapes.ts'
+import { labelPairs, labelsFrom, type Labels } from '../core/model/labels.ts'
+import type { Matcher } from '../core/model/matcher.ts'
+import { compileMatcher } from '../core/model/matching.ts'
 import type { Call, Expr, Span, VectorSelector } from './ast.ts'
 import { valueType } from './check.ts'
 

@@ -1,11 +1,11 @@
 // Removes the buckets of histograms if only count and sum are needed (histogram_count, histogram_sum, histogram_avg).
 // Counter resets are detected before, while the buckets are there, and stored in the hint. Source: prometheus
 // promql/histogram_stats_iterator.go.
-import { counterReset, type CounterReset, type Histogram } from '../model/histogram.ts'
-import { detectReset } from '../model/histogram-reset.ts'
-import { noBuckets, noSpans } from '../model/histogram-buckets.ts'
-import { isStaleAt } from '../model/staleness.ts'
-import type { SampleColumns } from '../model/samples.ts'
+import { counterReset, type CounterReset, type Histogram } from '../core/model/histogram.ts'
+import { detectReset } from '../core/model/histogram-reset.ts'
+import { noBuckets, noSpans } from '../core/model/histogram-buckets.ts'
+import { isStaleAt } from '../core/model/staleness.ts'
+import type { SampleColumns } from '../core/model/samples.ts'
 
 /** Replaces the histograms of the columns by ones without buckets. */
 export function stripBuckets(columns: SampleColumns): void {

@@ -8,7 +8,7 @@
 //
 // The last path leaves the chain to the coordinator, so duplicates are merged or reported exactly as if nothing had
 // been pushed down.
-import { limits } from '../base/limits.ts'
+import { limits } from '../core/base/limits.ts'
 import type { Budget } from './budget.ts'
 import type { Evaluation } from './evaluate.ts'
 import { haveCommonFingerprint } from './leaf/fingerprints.ts'
@@ -18,7 +18,7 @@ import { LiveMemory } from './memory.ts'
 import { chainsOf, isJoin, joinedLabels, type Chain, type Link } from './plan/chains.ts'
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { checkFunctions } from './series-operations.ts'
-import type { Steps } from '../base/steps.ts'
+import type { Steps } from '../core/base/steps.ts'
 import { settleNames } from './vector.ts'
 
 export type ScheduleOptions = Readonly<{

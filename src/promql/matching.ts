@@ -10,7 +10,7 @@ import {
   withLabel,
   withoutLabels,
   type Labels,
-} from '../model/labels.ts'
+} from '../core/model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { type Budget, duplicateError } from './budget.ts'
@@ -31,7 +31,7 @@ import {
   type HistogramRow,
   type Vector,
 } from './vector.ts'
-import { copiedBytes, keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
+import { copiedBytes, keyBytes, labelSetBytes } from '../core/base/query-memory/estimate.ts'
 
 export type BinaryContext = Readonly<{
   op: BinaryOp

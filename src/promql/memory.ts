@@ -1,7 +1,7 @@
-// Estimates the memory of the engine's values, for the query's reservation (src/base/query-memory/).
-import { copiedBytes, labelSetBytes, listBytes } from '../base/query-memory/estimate.ts'
-import type { Histogram } from '../model/histogram.ts'
-import type { Labels } from '../model/labels.ts'
+// Estimates the memory of the engine's values, for the query's reservation (src/core/base/query-memory/).
+import { copiedBytes, labelSetBytes, listBytes } from '../core/base/query-memory/estimate.ts'
+import type { Histogram } from '../core/model/histogram.ts'
+import type { Labels } from '../core/model/labels.ts'
 import type { PartialAggregate } from './aggregation.ts'
 import type { LeafResult, RawSeries } from './leaf/leaf-result.ts'
 import { cellBytes, type HistogramRow, type Vector } from './vector.ts'

@@ -1,16 +1,16 @@
 // --enable-feature=promql-native-histograms-as-classic: selectors for …_bucket, …_count or …_sum also find native
 // histograms with custom buckets, and return them as classic series. Source: prometheus
 // storage/native_histograms_as_classic.go.
-import { labelSetBytes } from '../base/query-memory/estimate.ts'
-import type { Histogram } from '../model/histogram.ts'
-import { usesCustomBuckets } from '../model/histogram-arithmetic.ts'
-import { cumulativeCounts } from '../model/histogram-classic.ts'
-import { labelsKey, metricNameLabel, withLabel, type Labels } from '../model/labels.ts'
-import { equals, type Matcher } from '../model/matcher.ts'
-import { compileMatchers } from '../model/matching.ts'
-import { openMetricsFloat } from '../model/number-text.ts'
-import { SampleColumns, type SelectQuery, type SeriesSet, type SeriesSource } from '../model/samples.ts'
-import { isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
+import { labelSetBytes } from '../core/base/query-memory/estimate.ts'
+import type { Histogram } from '../core/model/histogram.ts'
+import { usesCustomBuckets } from '../core/model/histogram-arithmetic.ts'
+import { cumulativeCounts } from '../core/model/histogram-classic.ts'
+import { labelsKey, metricNameLabel, withLabel, type Labels } from '../core/model/labels.ts'
+import { equals, type Matcher } from '../core/model/matcher.ts'
+import { compileMatchers } from '../core/model/matching.ts'
+import { openMetricsFloat } from '../core/model/number-text.ts'
+import { SampleColumns, type SelectQuery, type SeriesSet, type SeriesSource } from '../core/model/samples.ts'
+import { isStaleAt, staleHigh, staleLow } from '../core/model/staleness.ts'
 import type { Budget } from './budget.ts'
 
 /** What a selector needs from native histograms. */

@@ -1,7 +1,15 @@
 // Binary operators on single samples. Source: prometheus promql/engine.go scalarBinop and vectorElemBinop.
-import { counterReset, type Histogram } from '../model/histogram.ts'
-import { add, compact, divide, equals, multiply, subtract, withCounterReset } from '../model/histogram-arithmetic.ts'
-import { trimHistogram } from '../model/histogram-trim.ts'
+import { counterReset, type Histogram } from '../core/model/histogram.ts'
+import {
+  add,
+  compact,
+  divide,
+  equals,
+  multiply,
+  subtract,
+  withCounterReset,
+} from '../core/model/histogram-arithmetic.ts'
+import { trimHistogram } from '../core/model/histogram-trim.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span } from './ast.ts'
 import { executionError } from './budget.ts'

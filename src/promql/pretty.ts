@@ -1,7 +1,7 @@
 // Formats an expression over several lines. What does not fit into a line is divided, and its parts are indented by two
 // spaces.
 
-import { utf8Length } from '../base/bytes.ts'
+import { utf8Length } from '../core/base/bytes.ts'
 import type { Expr } from './ast.ts'
 import { leftOperand, limitedText, printAggregateHead, printExpr, printOperator, printSubquerySuffix } from './print.ts'
 import { childrenOf, nodesOf } from './walk.ts'

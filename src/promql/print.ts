@@ -1,11 +1,11 @@
 // Prints a syntax tree exactly as Prometheus does. Parsing the text gives the same tree again.
 
-import { PromhiveError } from '../base/errors.ts'
-import { limits } from '../base/limits.ts'
-import { compareText, isLegacyLabelName, quote } from '../model/labels.ts'
-import type { Matcher } from '../model/matcher.ts'
-import { formatFloatF, formatFloatG } from '../model/number-text.ts'
-import { printDuration } from '../model/duration.ts'
+import { PromhiveError } from '../core/base/errors.ts'
+import { limits } from '../core/base/limits.ts'
+import { compareText, isLegacyLabelName, quote } from '../core/model/labels.ts'
+import type { Matcher } from '../core/model/matcher.ts'
+import { formatFloatF, formatFloatG } from '../core/model/number-text.ts'
+import { printDuration } from '../core/model/duration.ts'
 import type { Aggregate, AtModifier, Binary, DurationExpr, Expr, Subquery, VectorSelector } from './ast.ts'
 
 /**

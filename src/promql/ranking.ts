@@ -2,13 +2,13 @@
 // a group.
 // Source: prometheus promql/engine.go. Among equal values, the same series stay as in Prometheus, because this uses the
 // same heap.
-import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
-import { appendAll } from '../base/append-all.ts'
-import { quantileOfAny } from '../kernels/over-time.ts'
-import { labelsKey, onlyLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
-import { printHistogram } from '../model/histogram-text.ts'
-import { formatFloatF } from '../model/number-text.ts'
-import { labelsHash } from '../base/xxhash64.ts'
+import { keyBytes, labelSetBytes } from '../core/base/query-memory/estimate.ts'
+import { appendAll } from '../core/base/append-all.ts'
+import { quantileOfAny } from './kernels/over-time.ts'
+import { labelsKey, onlyLabels, withLabel, withoutLabels, type Labels } from '../core/model/labels.ts'
+import { printHistogram } from '../core/model/histogram-text.ts'
+import { formatFloatF } from '../core/model/number-text.ts'
+import { labelsHash } from '../core/base/xxhash64.ts'
 import { Grouping, groupsByMetadata } from './aggregation.ts'
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'

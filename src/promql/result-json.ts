@@ -9,15 +9,15 @@
 //
 // Numbers, times, histograms and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go
 // and util/jsonutil.
-import { unicodeEscape } from '../base/escapes.ts'
-import type { Histogram } from '../model/histogram.ts'
-import { BucketList } from '../model/histogram-buckets.ts'
-import { JsonBytes, readyText, sampleBytesMax, writeSample } from '../model/json-bytes.ts'
-import { formatFloatF } from '../model/number-text.ts'
+import { unicodeEscape } from '../core/base/escapes.ts'
+import type { Histogram } from '../core/model/histogram.ts'
+import { BucketList } from '../core/model/histogram-buckets.ts'
+import { JsonBytes, readyText, sampleBytesMax, writeSample } from '../core/model/json-bytes.ts'
+import { formatFloatF } from '../core/model/number-text.ts'
 import type { Budget } from './budget.ts'
 import type { QueryValue } from './result.ts'
 import type { Grid, RawSeries } from './leaf/leaf.ts'
-import type { Steps } from '../base/steps.ts'
+import type { Steps } from '../core/base/steps.ts'
 import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
 
 /** How much work a series and a value count for in the budget. */

@@ -3,12 +3,12 @@
 //
 // A vector has a row for each series. `values` and `presence` have a cell at `row * steps + step`, and `presence` says
 // whether that cell is empty, a float or a histogram. A grid gives the times of the steps.
-import type { Histogram } from '../model/histogram.ts'
-import type { Labels } from '../model/labels.ts'
+import type { Histogram } from '../core/model/histogram.ts'
+import type { Labels } from '../core/model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { Grid, RawSeries } from './leaf/leaf.ts'
 import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
-import { orderOf } from '../model/label-order.ts'
+import { orderOf } from '../core/model/label-order.ts'
 import type { Budget } from './budget.ts'
 
 export type QueryValue =

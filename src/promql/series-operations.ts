@@ -1,7 +1,7 @@
 // Operators and functions of whole vectors in which each series of the result comes from one series of an operand. The
 // coordinator and the shards (leaf/pushdown.ts) both use this code, so an operation has the same result and the same
 // errors wherever it runs.
-import { multiply } from '../model/histogram-arithmetic.ts'
+import { multiply } from '../core/model/histogram-arithmetic.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { type Budget, duplicateError } from './budget.ts'
 import { clamp, floatFunction, labelJoin, labelReplace, mapFloats, mapHistograms, round } from './functions/instant.ts'

@@ -3,9 +3,9 @@
 //
 // Slices are consecutive parts of a query's time range, and save memory if series are short-lived. Each has a grid (its
 // evaluation times) and a vector with a cell for each row and step. This file converts between slices and whole series.
-import { joinedColumns } from '../base/grow-column.ts'
-import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
-import { compareLabels, labelsKey, type Labels } from '../model/labels.ts'
+import { joinedColumns } from '../core/base/grow-column.ts'
+import { keyBytes, labelSetBytes } from '../core/base/query-memory/estimate.ts'
+import { compareLabels, labelsKey, type Labels } from '../core/model/labels.ts'
 import type { Budget } from './budget.ts'
 import type { Grid, RawSeries } from './leaf/leaf.ts'
 import { rawSeriesBytes } from './memory.ts'

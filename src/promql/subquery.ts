@@ -3,10 +3,10 @@
 //
 // Input and output are lists of slices: vectors for consecutive parts of the steps (plan/slicing.ts). A query that is
 // not sliced has one slice.
-import { counterReset } from '../model/histogram.ts'
-import { withCounterReset } from '../model/histogram-arithmetic.ts'
-import type { Labels } from '../model/labels.ts'
-import { SampleColumns } from '../model/samples.ts'
+import { counterReset } from '../core/model/histogram.ts'
+import { withCounterReset } from '../core/model/histogram-arithmetic.ts'
+import type { Labels } from '../core/model/labels.ts'
+import { SampleColumns } from '../core/model/samples.ts'
 import type { Annotations } from './annotations.ts'
 import type { PromqlFeatures } from './ast.ts'
 import type { Budget } from './budget.ts'

@@ -6,13 +6,13 @@
 //   series 1  values[K … 2K−1]             histograms[series]![step] where presence is 2
 //
 // Rows without samples are removed. A finished vector never changes, so nodes of a plan may share it.
-import { freeColumn } from '../base/short-lived-columns.ts'
-import { IdList, LabelIds } from '../model/label-ids.ts'
-import { LabelSets } from '../model/label-sets.ts'
-import { labelsKey, type Labels } from '../model/labels.ts'
-import type { Histogram } from '../model/histogram.ts'
+import { freeColumn } from '../core/base/short-lived-columns.ts'
+import { IdList, LabelIds } from '../core/model/label-ids.ts'
+import { LabelSets } from '../core/model/label-sets.ts'
+import { labelsKey, type Labels } from '../core/model/labels.ts'
+import type { Histogram } from '../core/model/histogram.ts'
 import { duplicateError, type Budget } from './budget.ts'
-import { histogramSize } from '../model/histogram-arithmetic.ts'
+import { histogramSize } from '../core/model/histogram-arithmetic.ts'
 
 export const absent = 0
 export const floatSample = 1

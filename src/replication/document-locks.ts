@@ -1,8 +1,8 @@
 // The locks that one node has granted to saves of documents (documents.ts). A lock's `uid` is its name, `token`
 // identifies the save, and `holder` is the node that runs it.
 import type { DocumentLock } from '../../protocols/bus/document-messages.ts'
-import type { NodeId } from '../model/ids.ts'
-import type { Clock } from '../ports/clock.ts'
+import type { NodeId } from '../core/model/ids.ts'
+import type { Clock } from '../core/ports/clock.ts'
 
 /** A lock ends by itself after this time, in case its release is lost. */
 const leaseMs = 30_000

@@ -1,13 +1,13 @@
 // Opens the access control of a program. Its code is loaded only with --web.access.file.
-import type { Logger } from '../base/logger.ts'
-import { nodeClock } from '../ports/node/clock.ts'
+import type { Logger } from '../core/base/logger.ts'
+import { nodeClock } from '../core/ports/node/clock.ts'
 import type { Settings } from './prometheus/settings.ts'
-import type { AccessFile, AccessFileDependencies } from '../access/access-file.ts'
+import type { AccessFile, AccessFileDependencies } from '../web/login/access-file.ts'
 
 /** Null if `path` is ''. Rejects with CONFIG_INVALID. */
 export async function openAccess(path: string, deps: AccessFileDependencies): Promise<AccessFile | null> {
   if (path === '') return null
-  return new (await import('../access/access-file.ts')).AccessFile(path, deps)
+  return new (await import('../web/login/access-file.ts')).AccessFile(path, deps)
 }
 
 /** The access file of `promhive serve`, which its Alertmanager and Pushgateway share. */

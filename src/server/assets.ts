@@ -3,11 +3,11 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { AssetsBackend } from '../api/edge/application.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { errnoOf, isInaccessible } from '../base/file-errors.ts'
-import { pathExists } from '../ports/node/exists.ts'
-import { limits } from '../base/limits.ts'
+import type { AssetsBackend } from '../web/api/edge/web-application.ts'
+import { PromhiveError } from '../core/base/errors.ts'
+import { errnoOf, isInaccessible } from '../core/base/file-errors.ts'
+import { pathExists } from '../core/ports/node/exists.ts'
+import { limits } from '../core/base/limits.ts'
 
 const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -44,7 +44,7 @@ export function readBelow(directory: string, path: string): Uint8Array | null {
   }
 }
 
-/** The web application that `npm run build` has made from src/ui; null if it has not been built. */
+/** The web application that `npm run build` has made from src/web/ui; null if it has not been built. */
 export function webApplication(): AssetsBackend | null {
   // For a built program it is next to the programs, otherwise in dist/ next to the sources
   const built = ['../../ui', '../../dist/ui'].map((path) => fileURLToPath(new URL(path, import.meta.url)))

@@ -1,7 +1,7 @@
 // Counts connections, by client or listener, in metrics with Prometheus' names.
-import type { MetricsRegistry } from '../base/metrics.ts'
-import type { ListenerCounts } from '../api/edge/connections.ts'
-import type { DialCounts } from '../ports/node/http/counts.ts'
+import type { MetricsRegistry } from '../core/base/metrics.ts'
+import type { ListenerCounts } from '../web/api/edge/connections.ts'
+import type { DialCounts } from '../core/ports/node/http/counts.ts'
 
 const reasons = ['resolution', 'refused', 'timeout', 'unknown'] as const
 

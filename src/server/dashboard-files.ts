@@ -3,13 +3,13 @@
 import { isUtf8 } from 'node:buffer'
 import { accessSync, constants, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ifUsable } from '../base/file-errors.ts'
-import { pathExists } from '../ports/node/exists.ts'
-import type { DashboardFiles } from '../dashboards/library.ts'
-import { isForeignFile } from '../ports/foreign-files.ts'
+import { ifUsable } from '../core/base/file-errors.ts'
+import { pathExists } from '../core/ports/node/exists.ts'
+import type { DashboardFiles } from '../web/dashboards/library.ts'
+import { isForeignFile } from '../core/ports/foreign-files.ts'
 import { readBelow } from './assets.ts'
-import { documentKinds } from '../documents/kinds.ts'
-import { decodeUtf16 } from '../base/text-file.ts'
+import { documentKinds } from '../config/saved/kinds.ts'
+import { decodeUtf16 } from '../core/base/text-file.ts'
 
 const depthMax = 8
 

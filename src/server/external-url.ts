@@ -1,8 +1,8 @@
 // Completes --web.external-url for the server and the Pushgateway, whose originals accept more than absolute URLs.
 import { hostname } from 'node:os'
-import { PromhiveError } from '../base/errors.ts'
-import { redactUrl } from '../model/net/url.ts'
-import { parseHttpUrl } from '../ports/http-url.ts'
+import { PromhiveError } from '../core/base/errors.ts'
+import { redactUrl } from '../core/model/net/url.ts'
+import { parseHttpUrl } from '../core/ports/http-url.ts'
 
 /**
  * Returns an absolute URL without a trailing slash.

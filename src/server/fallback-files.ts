@@ -5,10 +5,10 @@
 // variables that were read. It has secrets, so only its owner may read it.
 // Files that control access are never read from the copy, because a removed user must not return.
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
+import { messageOf } from '../core/base/errors.ts'
+import type { Logger } from '../core/base/logger.ts'
 import type { ConfigSource } from '../config/config-files.ts'
-import { makeDirectory } from '../ports/node/make-directory.ts'
+import { makeDirectory } from '../core/ports/node/make-directory.ts'
 import { nodeConfigFiles } from './prometheus/config-files.ts'
 
 export type FallbackFiles = ConfigSource &

@@ -1,12 +1,12 @@
 // The program of the thread that reads the bucket: the history on Node's ports.
-import type { WorkerPort } from '../ports/compute.ts'
-import { nodeClock } from '../ports/node/clock.ts'
-import { collectGarbage } from '../ports/node/collect-garbage.ts'
-import { nodeDisk } from '../ports/node/disk.ts'
-import { nodeHttp } from '../ports/node/http/http.ts'
-import { nodeKeys } from '../ports/node/keys.ts'
-import type { HistorySetup } from '../history/service/protocol.ts'
-import { startHistory } from '../history/service/worker.ts'
+import type { WorkerPort } from '../core/ports/compute.ts'
+import { nodeClock } from '../core/ports/node/clock.ts'
+import { collectGarbage } from '../core/ports/node/collect-garbage.ts'
+import { nodeDisk } from '../core/ports/node/disk.ts'
+import { nodeHttp } from '../core/ports/node/http/http.ts'
+import { nodeKeys } from '../core/ports/node/keys.ts'
+import type { HistorySetup } from '../storage/bucket/service/protocol.ts'
+import { startHistory } from '../storage/bucket/service/worker.ts'
 
 export function worker(port: WorkerPort, setup: unknown): void {
   const history = setup as HistorySetup

@@ -1,4 +1,4 @@
-import type { WorkerEntry } from '../ports/compute.ts'
+import type { WorkerEntry } from '../core/ports/compute.ts'
 
 /**
  * The program of the thread that reads the bucket. It is imported here only if it runs inline; a thread loads it by

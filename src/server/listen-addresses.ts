@@ -1,5 +1,5 @@
 // The addresses of an Alertmanager or a Pushgateway: those of its flags, or the sockets that systemd has opened for it.
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../core/base/errors.ts'
 
 /** The first file that systemd passes to a service. Spec: sd_listen_fds(3). */
 const firstFile = 3

@@ -1,11 +1,11 @@
 // Opens the tracing of a program, on Node's ports.
 import { promisify } from 'node:util'
-import type { Logger } from '../base/logger.ts'
-import type { MetricsRegistry } from '../base/metrics.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Http } from '../ports/http.ts'
-import type { Random } from '../ports/random.ts'
-import { Tracing } from '../tracing/tracing.ts'
+import type { Logger } from '../core/base/logger.ts'
+import type { MetricsRegistry } from '../core/base/metrics.ts'
+import type { Clock } from '../core/ports/clock.ts'
+import type { Http } from '../core/ports/http.ts'
+import type { Random } from '../core/ports/random.ts'
+import { Tracing } from './tracing/tracing.ts'
 
 export type ProgramDependencies = Readonly<{
   clock: Clock

@@ -1,4 +1,4 @@
-import { messageOf } from '../base/errors.ts'
+import { messageOf } from '../core/base/errors.ts'
 
 const linesMax = 20
 const lineLengthMax = 500

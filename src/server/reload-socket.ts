@@ -5,8 +5,8 @@
 import { once } from 'node:events'
 import { chmodSync, lstatSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
+import { messageOf } from '../core/base/errors.ts'
+import type { Logger } from '../core/base/logger.ts'
 
 /** `errors` is empty if the whole configuration was applied. */
 export type ReloadResult = Readonly<{ errors: readonly string[] }>

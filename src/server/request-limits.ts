@@ -1,8 +1,8 @@
 // The options with which the HTTP server of each program limits the memory of its requests.
-import type { EdgeOptions } from '../api/edge/server.ts'
-import { clientBytes } from '../base/memory/client-memory.ts'
-import { collectGarbage } from '../ports/node/collect-garbage.ts'
-import { residentBytes } from '../ports/node/resident-memory.ts'
+import type { EdgeOptions } from '../web/api/edge/server.ts'
+import { clientBytes } from '../core/base/memory/client-memory.ts'
+import { collectGarbage } from '../core/ports/node/collect-garbage.ts'
+import { residentBytes } from '../core/ports/node/resident-memory.ts'
 
 /** Below this share of the limit, garbage does no harm, and a collection is not worth its pause. */
 const collectFrom = 0.6

@@ -4,7 +4,8 @@
 //
 // A rule's record has its alerts and the hashes of its series (docs/internals/rules.md). The uptime lists the periods
 // in which any node was working, that is, scraping and storing samples. The gaps between them are downtimes, which do
-// not count towards an alert's `for`. RuleStore (src/rules/environment.ts) documents the methods that rules call.
+// not count towards an alert's `for`. RuleStore (src/alerting/rules/environment.ts) documents the methods that rules
+// call.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
@@ -12,14 +13,14 @@ import { allRead, recordFormats } from '../../protocols/bus/older-members.ts'
 import type { GossipResponse } from '../../protocols/bus/peer-message.ts'
 import { decodeEntry, encodeEntry, type Period } from '../../protocols/bus/rule-records.ts'
 import type { Membership } from '../../actors/membership/membership.ts'
-import { StateFile } from '../alerting/state-file.ts'
-import type { GossipedState } from '../alerting/state-options.ts'
-import type { Logger } from '../base/logger.ts'
-import { untilSecond, type Clock, type Timer } from '../ports/clock.ts'
-import type { Disk } from '../ports/disk.ts'
-import type { RuleRecorder, RuleStore } from '../rules/environment.ts'
-import { RuleRecords } from '../rules/records.ts'
-import { Uptime, uptimeEveryMs, type Downtime } from '../rules/uptime.ts'
+import { StateFile } from '../alerting/alertmanager/state-file.ts'
+import type { GossipedState } from '../alerting/alertmanager/state-options.ts'
+import type { Logger } from '../core/base/logger.ts'
+import { untilSecond, type Clock, type Timer } from '../core/ports/clock.ts'
+import type { Disk } from '../core/ports/disk.ts'
+import type { RuleRecorder, RuleStore } from '../alerting/rules/environment.ts'
+import { RuleRecords } from '../alerting/rules/records.ts'
+import { Uptime, uptimeEveryMs, type Downtime } from '../alerting/rules/uptime.ts'
 
 export type RuleStoreDependencies = Readonly<{
   clock: Clock

@@ -2,7 +2,7 @@
 // A skipped directory causes only a warning, unless files in it are in use: a reload would then drop their rules, jobs
 // or templates, and is refused.
 import { resolve, sep } from 'node:path'
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../core/base/errors.ts'
 import type { ConfigFiles } from '../config/config-files.ts'
 
 /** Records the skipped directories of one load of a configuration. */

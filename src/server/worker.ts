@@ -1,16 +1,16 @@
 // The program of a storage worker on Node's ports. Node's Compute starts it as a thread.
-import type { WorkerPort } from '../ports/compute.ts'
-import { nodeClock } from '../ports/node/clock.ts'
-import { nodeDisk } from '../ports/node/disk.ts'
-import { nodeRandom } from '../ports/node/random.ts'
-import { inNextTurn } from '../ports/node/turn.ts'
+import type { WorkerPort } from '../core/ports/compute.ts'
+import { nodeClock } from '../core/ports/node/clock.ts'
+import { nodeDisk } from '../core/ports/node/disk.ts'
+import { nodeRandom } from '../core/ports/node/random.ts'
+import { inNextTurn } from '../core/ports/node/turn.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'
-import type { WorkerSetup } from '../storage/shared/worker-protocol.ts'
-import { bufferBytes, collectGarbage } from '../ports/node/collect-garbage.ts'
-import { cacheBytes, memoryBudget } from '../base/memory/memory-budget.ts'
-import { limitThreadCaches } from '../base/memory/thread-caches.ts'
-import { labelTexts } from '../model/label-texts.ts'
-import { limitDecodedChunks } from '../tsdb/head/decoded-chunks.ts'
+import type { WorkerSetup } from '../storage/shards/shared/worker-protocol.ts'
+import { bufferBytes, collectGarbage } from '../core/ports/node/collect-garbage.ts'
+import { cacheBytes, memoryBudget } from '../core/base/memory/memory-budget.ts'
+import { limitThreadCaches } from '../core/base/memory/thread-caches.ts'
+import { labelTexts } from '../core/model/label-texts.ts'
+import { limitDecodedChunks } from '../storage/tsdb/head/decoded-chunks.ts'
 
 const decodedBytesMax = 4 << 20
 

@@ -5,13 +5,13 @@
 //   bulk{all, group, id}                 written in every round
 //   churn{all, generation, id}           replaced by new series every second round
 //   latency{all, group, id}              native histograms
-import type { SeriesColumns } from '../storage/shared/operations.ts'
-import { Cancel } from '../base/cancel.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Rng } from '../base/rng.ts'
-import type { SampleBatch } from '../model/appender.ts'
-import { counterReset, type Histogram } from '../model/histogram.ts'
-import { labelValue, type Labels } from '../model/labels.ts'
+import type { SeriesColumns } from '../storage/shards/shared/operations.ts'
+import { Cancel } from '../core/base/cancel.ts'
+import { messageOf } from '../core/base/errors.ts'
+import type { Rng } from '../core/base/rng.ts'
+import type { SampleBatch } from '../core/model/appender.ts'
+import { counterReset, type Histogram } from '../core/model/histogram.ts'
+import { labelValue, type Labels } from '../core/model/labels.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 import type { Broken } from './workload.ts'
 

@@ -1,5 +1,5 @@
 // The configuration of the nodes and Alertmanagers in a simulated hive.
-import { utf8Bytes } from '../base/bytes.ts'
+import { utf8Bytes } from '../core/base/bytes.ts'
 import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../config/alertmanager/alertmanager-config.ts'
 import { parseAlertmanagerFlags } from '../config/alertmanager/alertmanager-flags.ts'
 import { parseSavedConfig } from '../config/alertmanager/saved-config.ts'

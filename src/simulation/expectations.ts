@@ -1,8 +1,8 @@
 // The `expect` and `query` statements of a simulator script (script.ts), each of which checks something at one moment.
 // They see only what users see: responses, acks of writes, calls of the pager, and the hive's status.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
-import { messageOf } from '../base/errors.ts'
-import { Cancel } from '../base/cancel.ts'
+import { messageOf } from '../core/base/errors.ts'
+import { Cancel } from '../core/base/cancel.ts'
 import { evaluationMs, ruleSeries } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
 import type { Workload } from './workload.ts'

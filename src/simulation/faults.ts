@@ -1,6 +1,6 @@
 // The faults in a simulated hive. The list is drawn from a seed before the run, so that the run can be repeated without
 // some of them.
-import type { Rng } from '../base/rng.ts'
+import type { Rng } from '../core/base/rng.ts'
 import { alertmanagers } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
 import { replaceNodes, rollOut } from './maintenance.ts'

@@ -1,10 +1,10 @@
 // Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts,
 // clients and the pager, and by the files on the disks.
-import { operations, type SeriesColumns } from '../storage/shared/operations.ts'
-import { messageOf } from '../base/errors.ts'
-import { printHistogram } from '../model/histogram-text.ts'
-import { labelValue } from '../model/labels.ts'
-import { isStale } from '../model/staleness.ts'
+import { operations, type SeriesColumns } from '../storage/shards/shared/operations.ts'
+import { messageOf } from '../core/base/errors.ts'
+import { printHistogram } from '../core/model/histogram-text.ts'
+import { labelValue } from '../core/model/labels.ts'
+import { isStale } from '../core/model/staleness.ts'
 import type { BulkClient } from './bulk-client.ts'
 import { evaluationMs, hosts, intervalMs, ruleSeries, timeoutMs, versionSeries } from './configuration.ts'
 import { laterKinds, maintenanceKinds, nodeNames, type FaultKind } from './faults.ts'

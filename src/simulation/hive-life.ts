@@ -3,9 +3,9 @@
 // is planted on purpose, to show that the checks find it.
 //
 //   0 s ─ nodes and Alertmanagers start ─ 15 s ─ faults ─ 65 s ─ healed, hosts are scraped, clients write and read ─ 105 s: judged
-import { appendAll } from '../base/append-all.ts'
-import { messageOf } from '../base/errors.ts'
-import { seededRng } from '../base/rng.ts'
+import { appendAll } from '../core/base/append-all.ts'
+import { messageOf } from '../core/base/errors.ts'
+import { seededRng } from '../core/base/rng.ts'
 import { BulkClient } from './bulk-client.ts'
 import { alertmanagers, hosts } from './configuration.ts'
 import { scheduleExpectations } from './expectations.ts'

@@ -1,7 +1,7 @@
 // Adds, changes, renames and removes a job on loopback, on each node at its own times, and so in any order. Beside it
 // runs a job that nobody edits. Checks that only one node scrapes them, and that no edit makes a target seem down.
-import { Cancel } from '../base/cancel.ts'
-import type { Rng } from '../base/rng.ts'
+import { Cancel } from '../core/base/cancel.ts'
+import type { Rng } from '../core/base/rng.ts'
 import { intervalMs } from './configuration.ts'
 import { nodeNames } from './faults.ts'
 import type { DiscoveredGroup, HiveWorld } from './hive-world.ts'

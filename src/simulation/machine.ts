@@ -2,10 +2,10 @@
 // suspended), be slow, have a wrong clock, and crash.
 import type { BusReply } from '../../cluster/ports.ts'
 import type { SimulatedConnection } from '../../cluster/simulated/nats.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Disk, DiskFile } from '../ports/disk.ts'
-import type { Http } from '../ports/http.ts'
-import type { SimulatedDisk } from '../ports/simulated/disk.ts'
+import type { Clock } from '../core/ports/clock.ts'
+import type { Disk, DiskFile } from '../core/ports/disk.ts'
+import type { Http } from '../core/ports/http.ts'
+import type { SimulatedDisk } from '../core/ports/simulated/disk.ts'
 
 /** What a node uses of NATS. `sent` stores the progress of remote write. */
 export type Connection = Pick<SimulatedConnection, 'bus' | 'log' | 'table' | 'sent'>

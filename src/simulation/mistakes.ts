@@ -2,10 +2,10 @@
 // The server does not know of them.
 import type { WorkShare } from '../../actors/membership/membership.ts'
 
-import type { Clock } from '../ports/clock.ts'
-import type { Disk, DiskFile } from '../ports/disk.ts'
-import type { Http } from '../ports/http.ts'
-import type { Sockets } from '../ports/sockets.ts'
+import type { Clock } from '../core/ports/clock.ts'
+import type { Disk, DiskFile } from '../core/ports/disk.ts'
+import type { Http } from '../core/ports/http.ts'
+import type { Sockets } from '../core/ports/sockets.ts'
 import type { Storage } from '../server/storage/storage.ts'
 import type { Connection } from './machine.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'

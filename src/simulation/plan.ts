@@ -1,6 +1,6 @@
 // Plans a simulated run from a seed: the outages of scraped hosts, which should page, and the faults of the hive
 // itself. Times count from the start of the run. `planOfLength` draws the basic plan, and `planOf` adds variations.
-import { seededRng } from '../base/rng.ts'
+import { seededRng } from '../core/base/rng.ts'
 import type { StorageOptions } from '../server/storage/storage-options.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'

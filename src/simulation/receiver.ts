@@ -1,12 +1,12 @@
 // The receiver of a simulated hive's remote write. It refuses a whole request if the request has samples that it knows,
 // or late ones, together with others. Prometheus does the same, and would lose those others. Like Prometheus, it also
 // refuses a request with a sample that is an hour behind the newest one of any series.
-import { WriteReceiver } from '../write-receiver/remote-write.ts'
-import { silentLogger } from '../base/logger.ts'
-import { MetricsRegistry } from '../base/metrics.ts'
-import type { Appender } from '../model/appender.ts'
-import { decodeLabels } from '../model/label-bytes.ts'
-import { receiverBoundMs } from '../storage/shared/decisions.ts'
+import { WriteReceiver } from '../ingest/receiver/remote-write.ts'
+import { silentLogger } from '../core/base/logger.ts'
+import { MetricsRegistry } from '../core/base/metrics.ts'
+import type { Appender } from '../core/model/appender.ts'
+import { decodeLabels } from '../core/model/label-bytes.ts'
+import { receiverBoundMs } from '../storage/shards/shared/decisions.ts'
 
 export class Receiver {
   /** By labels, the times of accepted samples. */

@@ -1,7 +1,7 @@
 // Checks each deletion of a replica in a simulation against the rule of replica-removal.ts. It judges by the disks of
 // all machines, and not by what the deleting node believes.
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
-import { shardDirectory } from '../storage/shared/shard-files.ts'
+import { shardDirectory } from '../storage/shards/shared/shard-files.ts'
 import type { HiveWorld } from './hive-world.ts'
 import type { Broken } from './workload.ts'
 

@@ -8,7 +8,7 @@
 //
 // Only `start` at the beginning and `advance` take time. A script becomes a plan (plan.ts), so its run is checked for
 // the same guarantees as a run that is drawn from a seed.
-import { parseDuration } from '../model/duration.ts'
+import { parseDuration } from '../core/model/duration.ts'
 import { alertmanagers, hosts } from './configuration.ts'
 import { expectationOf, type Expectation } from './expectations.ts'
 import { joiner, nodeNames, type Fault, type FaultKind } from './faults.ts'

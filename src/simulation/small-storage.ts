@@ -1,7 +1,7 @@
 // Settings with small chunks, segments and blocks, so that a storage does in minutes of virtual time what normally
 // takes days.
-import type { BlockOptions } from '../storage/shared/worker-protocol.ts'
-import type { Compute } from '../ports/compute.ts'
+import type { BlockOptions } from '../storage/shards/shared/worker-protocol.ts'
+import type { Compute } from '../core/ports/compute.ts'
 
 export type WorldOptions = Readonly<{
   shards: number

@@ -1,8 +1,8 @@
 // Checks in a simulation that, while machines are lost, the remaining ones scrape, evaluate rules, page and resolve, as
 // the survivor of an HA pair of Prometheus servers does. The general checks (guarantees.ts) tolerate gaps while nodes
 // and NATS fail together. These checks do not, so they apply only to plans in which nothing but whole machines fail.
-import { appendAll } from '../base/append-all.ts'
-import { Cancel } from '../base/cancel.ts'
+import { appendAll } from '../core/base/append-all.ts'
+import { Cancel } from '../core/base/cancel.ts'
 import { warmUpMs } from '../replication/reading/partial-reads.ts'
 import { alertmanagers, evaluationMs, hosts, intervalMs, ruleSeries } from './configuration.ts'
 import { machineKinds, nodeNames } from './faults.ts'

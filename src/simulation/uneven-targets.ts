@@ -2,9 +2,9 @@
 // Checks that every target which a running member knows has a recent `up`.
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft } from '../../protocols/http/node-states.ts'
-import { Cancel } from '../base/cancel.ts'
-import { seededRng } from '../base/rng.ts'
-import { labelValue } from '../model/labels.ts'
+import { Cancel } from '../core/base/cancel.ts'
+import { seededRng } from '../core/base/rng.ts'
+import { labelValue } from '../core/model/labels.ts'
 import { intervalMs } from './configuration.ts'
 import { nodeNames } from './faults.ts'
 import type { HiveWorld } from './hive-world.ts'

@@ -1,11 +1,11 @@
 // The surroundings of a simulated hive: hosts that are scraped, clients that write and read, and a pager. They record
 // what they see, and note each guarantee ("promise") that the hive breaks. Samples have wall time; all other recorded
 // times count from the start of the simulation.
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { probeHeader } from '../scrape/probe.ts'
-import { Cancel } from '../base/cancel.ts'
-import type { Rng } from '../base/rng.ts'
-import { labelValue } from '../model/labels.ts'
+import { utf8Bytes, utf8Text } from '../core/base/bytes.ts'
+import { probeHeader } from '../ingest/scrape/probe.ts'
+import { Cancel } from '../core/base/cancel.ts'
+import type { Rng } from '../core/base/rng.ts'
+import { labelValue } from '../core/model/labels.ts'
 import { evaluationMs, hosts, intervalMs, registered, registry } from './configuration.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 

@@ -1,9 +1,9 @@
 // The options of a simulated hive (hive-world.ts).
-import type { HistoryQueries } from '../history/service/querying.ts'
+import type { HistoryQueries } from '../storage/bucket/service/querying.ts'
 import type { NodeMembership } from '../../actors/membership/node-membership.ts'
 import type { SimulatedConnection } from '../../cluster/simulated/nats.ts'
-import type { Logger } from '../base/logger.ts'
-import type { HostHandler } from '../ports/simulated/http.ts'
+import type { Logger } from '../core/base/logger.ts'
+import type { HostHandler } from '../core/ports/simulated/http.ts'
 import type { MemberStorage } from '../server/hive/member-storage.ts'
 import type { RolePorts } from '../server/prometheus/role-parts.ts'
 import type { Storage } from '../server/storage/storage.ts'
@@ -12,7 +12,7 @@ import type { alertmanagerConfiguration, NodeConfiguration, Work } from './confi
 import type { Machine, Connection } from './machine.ts'
 import type { Mistake } from './mistakes.ts'
 import type { WorldOptions } from './small-storage.ts'
-import type { Http } from '../ports/http.ts'
+import type { Http } from '../core/ports/http.ts'
 
 export type MachinePorts = Pick<RolePorts, 'disk' | 'clock' | 'random' | 'logger' | 'http'>
 

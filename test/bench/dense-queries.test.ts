@@ -2,7 +2,7 @@
 // turn, and their responses must be equal. Nine days of 2,000 series, of which 60 % change in nearly every sample. Only
 // with BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
-import { joinChunks } from '../../src/tsdb/chunks/join.ts'
+import { joinChunks } from '../../src/storage/tsdb/chunks/join.ts'
 import { comparedServers, startCompared } from '../support/bench/compared-servers.ts'
 import { untilDense } from '../support/bench/dense.ts'
 import { temporaryDirectory } from '../support/processes.ts'

@@ -7,7 +7,7 @@
 import { globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { comparedServers, mergeVictoria, startCompared } from '../support/bench/compared-servers.ts'
 import { untilDense } from '../support/bench/dense.ts'
 import { samplesIn, scrapeNodeExporter } from '../support/bench/node-exporter.ts'

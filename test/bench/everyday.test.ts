@@ -18,7 +18,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
-import { isBuilt } from '../../src/cli/build/inputs.js'
+import { isBuilt } from '../../src/cli/build-inputs.js'
 import { comparedServers, otherBuilds, startCompared } from '../support/bench/compared-servers.ts'
 import {
   everydayJobs,

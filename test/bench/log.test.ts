@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { openEmbeddedLog } from '../../cluster/embedded/log.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
-import { nextTurn } from '../../src/ports/node/turn.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
+import { nextTurn } from '../../src/core/ports/node/turn.ts'
 
 const large = process.env['BENCH'] === '1'
 const root = mkdtempSync(join(process.env['BENCH_DIR'] ?? tmpdir(), 'promhive-bench-log-'))

@@ -1,16 +1,16 @@
 // What a query reserves must cover what it really holds, because the memory limit admits queries by their reservations.
 import { beforeAll, expect, it } from 'vitest'
-import { ThreadMemory } from '../../src/base/query-memory/account.ts'
-import { MemoryPool, newPoolSetup } from '../../src/base/query-memory/pool.ts'
-import { labelBytes } from '../../src/model/label-bytes.ts'
-import { collectGarbage } from '../../src/ports/node/collect-garbage.ts'
+import { ThreadMemory } from '../../src/core/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup } from '../../src/core/base/query-memory/pool.ts'
+import { labelBytes } from '../../src/core/model/label-bytes.ts'
+import { collectGarbage } from '../../src/core/ports/node/collect-garbage.ts'
 import { Budget, plan, runQuery } from '../../src/promql/engine.ts'
 import { parseExpr, stableFeatures as features } from '../../src/promql/parse/parse.ts'
-import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
-import { Head } from '../../src/tsdb/head/head.ts'
-import { headPart, mergedSource } from '../../src/tsdb/query/merged-source.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { ChunkStore } from '../../src/storage/tsdb/head/chunk-store.ts'
+import { Head } from '../../src/storage/tsdb/head/head.ts'
+import { headPart, mergedSource } from '../../src/storage/tsdb/query/merged-source.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 
 const series = 32_000
 const chunks = new ChunkStore(

@@ -4,8 +4,8 @@
 //   SERIES  number of scraped series (100,000)        SCRAPE_SECONDS  scrape interval (5)
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelsToObject } from '../../src/model/labels.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelsToObject } from '../../src/core/model/labels.ts'
 import { comparedServers, startCompared } from '../support/bench/compared-servers.ts'
 import { Exporter } from '../support/exporter.ts'
 import { until } from '../support/processes.ts'

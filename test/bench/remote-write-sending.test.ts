@@ -1,15 +1,15 @@
 // Sending by remote write: CPU a sample from the records of the log to compressed requests, to a receiver that takes
 // everything at once. Small by default; BENCH=1 for steadier figures.
 import { expect, it } from 'vitest'
-import { Endpoint } from '../../src/remote-write/endpoint.ts'
-import { RemoteWriteMetrics } from '../../src/remote-write/metrics.ts'
-import { EndpointMetrics } from '../../src/remote-write/endpoint-metrics.ts'
+import { Endpoint } from '../../src/storage/remote-write/endpoint.ts'
+import { RemoteWriteMetrics } from '../../src/storage/remote-write/metrics.ts'
+import { EndpointMetrics } from '../../src/storage/remote-write/endpoint-metrics.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import { loadConfig } from '../../src/config/prometheus-config.ts'
-import { labelBytes } from '../../src/model/label-bytes.ts'
-import { nodeClock } from '../../src/ports/node/clock.ts'
+import { labelBytes } from '../../src/core/model/label-bytes.ts'
+import { nodeClock } from '../../src/core/ports/node/clock.ts'
 import { memoryFiles } from '../support/config-files.ts'
 
 const large = process.env['BENCH'] === '1'

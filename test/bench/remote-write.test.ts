@@ -1,11 +1,11 @@
 // Receiving remote write: CPU per sample from the compressed body to the columns, with an appender that only takes
 // them. Small by default; BENCH=1 for steadier figures (100 k series).
 import { expect, it } from 'vitest'
-import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import type { Appender } from '../../src/model/appender.ts'
+import { WriteReceiver } from '../../src/ingest/receiver/remote-write.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import type { Appender } from '../../src/core/model/appender.ts'
 import { compressed, encodeV1, encodeV2, type WireSeries } from '../support/remote-write.ts'
 
 const large = process.env['BENCH'] === '1'

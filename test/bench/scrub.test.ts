@@ -2,7 +2,7 @@
 // begins after ten.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { firstScrubMs } from '../../src/storage/worker/repair/scrub.ts'
+import { firstScrubMs } from '../../src/storage/shards/worker/repair/scrub.ts'
 import { blocksOf, flipBit } from '../support/hive/real-damage.ts'
 import { realHive } from '../support/hive/real-hive.ts'
 

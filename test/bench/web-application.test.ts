@@ -9,10 +9,10 @@ import { join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ActiveTarget } from '../../protocols/bus/status.ts'
-import { targetsOverview } from '../../src/api/prometheus/target-overview.ts'
-import { countTargets, selectTargets } from '../../src/api/prometheus/target-selection.ts'
+import { targetsOverview } from '../../src/web/api/prometheus/target-overview.ts'
+import { countTargets, selectTargets } from '../../src/web/api/prometheus/target-selection.ts'
 import { buildUiIfStale } from '../support/build.ts'
-import { dashboardOf } from '../../src/dashboards/dashboard.ts'
+import { dashboardOf } from '../../src/web/dashboards/dashboard.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { root } from '../support/server.ts'
 
@@ -44,7 +44,7 @@ it('loads any page with less than 60 KB, and the editor with less than 170 KB', 
   ]
   const chunks = names.filter((name) => name.endsWith('.js') && !name.startsWith('main'))
   expect(chunks.length).toBeGreaterThan(10)
-  const pages = readdirSync(join(root, 'src/ui/pages')).map((file) => file.replace(/\.tsx$/, ''))
+  const pages = readdirSync(join(root, 'src/web/ui/pages')).map((file) => file.replace(/\.tsx$/, ''))
   const isPage = (name: string): boolean => pages.includes(name.replace(/-[\w-]{8}\.js$/, ''))
   /** A part that a page loads later may import from that page, which is there already. */
   const loadedWith = (chunk: string): string[] => {

@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { compareText } from '../../src/model/labels.ts'
+import { compareText } from '../../src/core/model/labels.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { publicInterface } from '../support/public-interface.ts'
 import { launcherOf } from '../support/releases.ts'

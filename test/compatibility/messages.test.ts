@@ -3,7 +3,7 @@
 // `npm run release:record` adds those of this checkout.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { compareText } from '../../src/model/labels.ts'
+import { compareText } from '../../src/core/model/labels.ts'
 import { messageFields } from '../support/messages/message-fields.ts'
 
 const file = new URL('released-messages.txt', import.meta.url)

@@ -1,6 +1,6 @@
 // A hive writes dense blocks only after its last node of release 0.7 is upgraded, and then refuses that release.
 import { expect, it, onTestFinished } from 'vitest'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'

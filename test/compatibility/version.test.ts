@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { expect, it } from 'vitest'
-import { neededVersion } from '../../src/data-directory/newer-formats.ts'
+import { neededVersion } from '../../src/storage/data-directory/newer-formats.ts'
 import { storedFormats } from '../support/storage/stored-formats.ts'
 
 const file = new URL('released-formats.json', import.meta.url)

@@ -1,6 +1,6 @@
 // The contract of buckets, run by every adapter.
 import { describe, expect, it } from 'vitest'
-import { uploadOf, type Bucket } from '../../src/history/buckets/bucket.ts'
+import { uploadOf, type Bucket } from '../../src/storage/bucket/clients/bucket.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 const text = (from: Uint8Array): string => new TextDecoder().decode(from)

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { embeddedBus } from '../../cluster/embedded/bus.ts'
-import { simulatedClock, type SimulatedClock } from '../../src/ports/simulated/clock.ts'
+import { simulatedClock, type SimulatedClock } from '../../src/core/ports/simulated/clock.ts'
 import { simulatedBus } from '../../cluster/simulated/bus.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { busConformance, type BusWorld } from './bus.ts'
 
 /** Time passes while something is waited for. */

@@ -1,7 +1,7 @@
 // The contract of the Bus port, run by every adapter and between threads.
 import { describe, expect, it } from 'vitest'
 import type { Bus } from '../../cluster/ports.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
 
 export interface BusWorld {
   /** Two members of one bus; the same one twice where it has only one. */

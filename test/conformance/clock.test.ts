@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { nodeClock } from '../../src/ports/node/clock.ts'
-import { simulatedClock } from '../../src/ports/simulated/clock.ts'
+import { nodeClock } from '../../src/core/ports/node/clock.ts'
+import { simulatedClock } from '../../src/core/ports/simulated/clock.ts'
 import { clockConformance } from './clock.ts'
 
 clockConformance('node', () => ({

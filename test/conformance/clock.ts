@@ -1,6 +1,6 @@
 // The contract of the Clock port, run by every adapter.
 import { describe, expect, it } from 'vitest'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
 
 export function clockConformance(
   name: string,

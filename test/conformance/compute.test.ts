@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { nodeCompute } from '../../src/ports/node/compute.ts'
-import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
+import { nodeCompute } from '../../src/core/ports/node/compute.ts'
+import { simulatedCompute } from '../../src/core/ports/simulated/compute.ts'
 import { computeConformance, echo } from './compute.ts'
 
 computeConformance('worker threads', () => nodeCompute())

@@ -1,6 +1,6 @@
 // The contract of the Compute port, run by every adapter.
 import { describe, expect, it } from 'vitest'
-import type { Compute, WorkerEntry } from '../../src/ports/compute.ts'
+import type { Compute, WorkerEntry } from '../../src/core/ports/compute.ts'
 import { worker } from '../support/echo-worker.ts'
 
 export const echo: WorkerEntry = { module: new URL('../support/echo-worker.ts', import.meta.url), inline: worker }

@@ -8,7 +8,7 @@ import { ruleChecks } from '../../src/server/prometheus/rule-checks.ts'
 import { loadConfig } from '../../src/config/prometheus-config.ts'
 import type { LoadOptions } from '../../src/config/prometheus-config.ts'
 import { parseRuleFile } from '../../src/config/rule-files.ts'
-import { utf8Bytes } from '../../src/base/bytes.ts'
+import { utf8Bytes } from '../../src/core/base/bytes.ts'
 import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { conformanceFolder } from '../support/conformance.ts'
 

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { documentsOf } from '../../src/dashboards/documents.ts'
-import { arranged } from '../../src/ui/dashboard/arrange.ts'
+import { documentsOf } from '../../src/web/dashboards/documents.ts'
+import { arranged } from '../../src/web/ui/dashboard/arrange.ts'
 import { conformanceFolder } from '../support/conformance.ts'
 import { changedLines, edit, opened, panelsOf, spellings } from '../support/dashboards/edits.ts'
 

@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { diskConformance } from './disk.ts'
 
 const base = mkdtempSync(join(tmpdir(), 'promhive-disk-'))
@@ -25,7 +25,7 @@ diskConformance('simulated', () => {
 })
 
 const lockProgram = `
-import { nodeDisk } from ${JSON.stringify(new URL('../../src/ports/node/disk.ts', import.meta.url).href)}
+import { nodeDisk } from ${JSON.stringify(new URL('../../src/core/ports/node/disk.ts', import.meta.url).href)}
 try { nodeDisk().lock(process.argv[1]); console.log('locked') } catch (error) { console.log(error.message); process.exit(1) }
 setInterval(() => {}, 1000)
 `

@@ -1,6 +1,6 @@
 // The contract of the Disk port, run by every adapter.
 import { describe, expect, it } from 'vitest'
-import type { Disk } from '../../src/ports/disk.ts'
+import type { Disk } from '../../src/core/ports/disk.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 const text = (from: Uint8Array): string => new TextDecoder().decode(from)

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { panelOptions } from '../../src/dashboards/remarks/panel-options.ts'
+import { panelOptions } from '../../src/web/dashboards/remarks/panel-options.ts'
 import { root } from '../support/server.ts'
 
 const declarations = (path) => readFileSync(join(root, 'node_modules/@grafana/schema/dist/types', path), 'utf8')

@@ -1,8 +1,8 @@
 // Seeded comparison of transformations with @grafana/data. The lists of transformations, reducers and operators are the
 // library's.
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { nameOf } from '../../src/ui/dashboard/frames.ts'
-import { transformed } from '../../src/ui/dashboard/transformations/tables.ts'
+import { nameOf } from '../../src/web/ui/dashboard/frames.ts'
+import { transformed } from '../../src/web/ui/dashboard/transformations/tables.ts'
 import {
   comparable,
   drawnFrames,
@@ -197,7 +197,7 @@ it.each(Object.keys(optionsOf))('%s', async (id) => {
 })
 
 it('names every other transformation in its panel', () => {
-  // Only Grafana's application has these, so test/unit/ui/dashboard/tables.test.ts has examples
+  // Only Grafana's application has these, so test/unit/web/ui/dashboard/tables.test.ts has examples
   const outside = [
     'extractFields',
     'joinByLabels',

@@ -2,12 +2,12 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { reducerTitle } from '../../protocols/http/dashboard-reducers.ts'
 import { isDateFormat } from '../../protocols/http/dashboard-syntax.ts'
-import { itemsOf, singlesOf, thresholdColor, valueText } from '../../src/ui/dashboard/fields.ts'
-import { reduced } from '../../src/ui/dashboard/reduce.ts'
-import { withUnit } from '../../src/ui/dashboard/units.ts'
-import { setDashboardCalendar } from '../../src/ui/text.ts'
-import { dateText } from '../../src/ui/time/date-format.ts'
-import { timeOf } from '../../src/ui/time/times.ts'
+import { itemsOf, singlesOf, thresholdColor, valueText } from '../../src/web/ui/dashboard/fields.ts'
+import { reduced } from '../../src/web/ui/dashboard/reduce.ts'
+import { withUnit } from '../../src/web/ui/dashboard/units.ts'
+import { setDashboardCalendar } from '../../src/web/ui/text.ts'
+import { dateText } from '../../src/web/ui/time/date-format.ts'
+import { timeOf } from '../../src/web/ui/time/times.ts'
 import {
   comparable,
   drawnFrames,

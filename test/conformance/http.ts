@@ -1,9 +1,9 @@
 // The contract of the Http port, run by every adapter.
 import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
-import { defaultHttpClientOptions, type HttpClientOptions } from '../../src/model/http-options.ts'
-import { BodyMemory, BodyStream } from '../../src/ports/body-buffer.ts'
-import type { Http, HttpResponse, HttpRequest } from '../../src/ports/http.ts'
+import { defaultHttpClientOptions, type HttpClientOptions } from '../../src/core/model/http-options.ts'
+import { BodyMemory, BodyStream } from '../../src/core/ports/body-buffer.ts'
+import type { Http, HttpResponse, HttpRequest } from '../../src/core/ports/http.ts'
 
 export type Seen = Readonly<{ method: string; path: string; headers: Readonly<Record<string, string>>; body: string }>
 export type Reply = Readonly<{

@@ -1,6 +1,6 @@
 // The contract of the Log port, run by every adapter.
 import { describe, expect, it } from 'vitest'
-import { limits } from '../../src/base/limits.ts'
+import { limits } from '../../src/core/base/limits.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { readFailureOf } from '../../cluster/read-failure.ts'
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { nodeRandom } from '../../src/ports/node/random.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { nodeRandom } from '../../src/core/ports/node/random.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
 import { randomConformance } from './random.ts'
 
 randomConformance('node', () => nodeRandom())

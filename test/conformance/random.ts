@@ -1,6 +1,6 @@
 // The contract of the Random port, run by every adapter.
 import { describe, expect, it } from 'vitest'
-import type { Random } from '../../src/ports/random.ts'
+import type { Random } from '../../src/core/ports/random.ts'
 
 export function randomConformance(name: string, open: () => Random): void {
   describe(`random: ${name}`, () => {

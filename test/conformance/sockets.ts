@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { Clock } from '../../src/ports/clock.ts'
-import { withDeadline, type Sockets, type Stream } from '../../src/ports/sockets.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import { withDeadline, type Sockets, type Stream } from '../../src/core/ports/sockets.ts'
 
 export type SocketWorld = Readonly<{
   sockets: Sockets

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedClock, type SimulatedClock } from '../../src/ports/simulated/clock.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedClock, type SimulatedClock } from '../../src/core/ports/simulated/clock.ts'
 import { tableConformance, type TableWorld } from './table.ts'
 
 /** Time passes while something is waited for. */

@@ -1,10 +1,10 @@
 // A real server replaces a block with a changed byte in a real S3 service.
 import { spawnSync } from 'node:child_process'
 import { expect, it, onTestFinished } from 'vitest'
-import { uploadOf } from '../../src/history/buckets/bucket.ts'
-import { objstoreConfigOf, openBucket } from '../../src/history/buckets/open.ts'
+import { uploadOf } from '../../src/storage/bucket/clients/bucket.ts'
+import { objstoreConfigOf, openBucket } from '../../src/storage/bucket/clients/open.ts'
 import { bucketPorts } from '../../src/cli/tool/tool-io.ts'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { hour } from '../support/buckets/history.ts'
 import { minioMissing, startMinio } from '../support/buckets/minio.ts'
 import { until } from '../support/processes.ts'

@@ -16,7 +16,7 @@ import { createServer } from 'node:net'
 import { join, relative } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { isBuilt } from '../../src/cli/build/inputs.js'
+import { isBuilt } from '../../src/cli/build-inputs.js'
 import { oldestNode } from '../../src/cli/node-version.js'
 import { isLong } from '../support/long-tests.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
@@ -51,7 +51,7 @@ beforeAll(async () => {
   chmodSync(launcher, 0o755)
   if (isBuilt(root) && !isLong)
     cpSync(join(root, 'dist'), join(image, 'dist'), { recursive: true, preserveTimestamps: true })
-  else execFileSync(node, [join(root, 'src/cli/build/main.js'), join(image, 'dist')], { stdio: 'pipe' })
+  else execFileSync(node, [join(root, 'scripts/build/main.js'), join(image, 'dist')], { stdio: 'pipe' })
   home = new ServerHome({
     config: 'global: {scrape_interval: 1s}\n',
     launcher,
@@ -137,7 +137,7 @@ it('names the sources in log lines, stacks and profiles', async () => {
   const answer = fetch(`${server.url}/debug/pprof/profile?seconds=1`)
   for (const start = Date.now(); Date.now() - start < 1_000;) await server.value('vector(1)')
   const profile = gunzipSync(await (await answer).bytes()).toString('latin1')
-  expect(profile).toContain('src/api/')
+  expect(profile).toContain('src/web/api/')
   expect(profile).not.toContain('/dist/cli/')
 })
 
@@ -181,12 +181,12 @@ it('a build without the development packages says so in one line', () => {
   const checkout = join(folder, 'checkout')
   cpSync(join(root, 'src/cli'), join(checkout, 'src/cli'), { recursive: true })
   cpSync(join(root, 'package.json'), join(checkout, 'package.json'))
-  const { status, stderr } = spawnSync(node, [join(checkout, 'src/cli/build/main.js')], { encoding: 'utf8' })
+  const { status, stderr } = spawnSync(node, [join(checkout, 'scripts/build/main.js')], { encoding: 'utf8' })
   expect([status, stderr]).toEqual([1, expect.stringMatching(/^.*npm ci --include=dev.*\n$/)])
 })
 
 it('a build says which Node it needs where the one there is too old and npm has none for the machine', () => {
-  const { status, stderr } = onOldNode(join(root, 'src/cli/build/main.js'), [join(folder, 'never')], 'arm')
+  const { status, stderr } = onOldNode(join(root, 'scripts/build/main.js'), [join(folder, 'never')], 'arm')
   expect(status).toBe(1)
   expect(stderr).toContain('Promhive needs Node 22.18 or newer')
   expect(existsSync(join(folder, 'never'))).toBe(false)

@@ -1,7 +1,7 @@
 // A hive is founded on the directories that a migration, or a server with a bucket, has left.
 import { mkdirSync, rmSync, statfsSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { backfill, bucketOf, nodeOf, oldMs } from '../support/buckets/processes.ts'
 import { ManagedHive } from '../support/hive/managed-hive.ts'
 import { hourMs, launcher, onDiskOf, waitMs } from '../support/hive/real-hive.ts'

@@ -3,7 +3,7 @@
 //   writers ──remote write──▶ server ✗ kill -9      a sample is: acknowledged (must be there), in flight at the kill (may be), or never sent
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import { variants } from '../support/long-tests.ts'
 import { compressed, encodeV1, encodeV2, type WireSeries } from '../support/remote-write.ts'
 import { until } from '../support/processes.ts'

@@ -4,7 +4,7 @@
 // and often claims to be shop, and has careless rules. Only times, addresses, random ids and the order of lists may
 // differ. With LONG=1, also two hives.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { allRoutes, bearer, isOfHive, shapes, silenceOf, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { startWebhooks } from '../support/access/webhooks.ts'
 import { carelessRules } from '../support/careless-rules.ts'

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, symlinkSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { bearer, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { missingPrograms } from '../support/processes.ts'

@@ -2,7 +2,7 @@
 // first.
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { backfill, bucketOf, cluster, nodeOf, oldMs, waitMs } from '../support/buckets/processes.ts'
 import { variants } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { alertTemplateData, labelsMap, parseAlertTemplate } from '../../src/template/alert-template.ts'
-import { defaultExpandLimits, expand } from '../../src/template/expand.ts'
-import { queryResult } from '../../src/template/functions.ts'
+import { alertTemplateData, labelsMap, parseAlertTemplate } from '../../src/alerting/template/alert-template.ts'
+import { defaultExpandLimits, expand } from '../../src/alerting/template/expand.ts'
+import { queryResult } from '../../src/alerting/template/functions.ts'
 import { roundsOf } from '../support/fuzz.ts'
 
 // Any text parses or is refused, and expands within its limits; nothing throws.

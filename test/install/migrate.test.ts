@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { hashSync } from 'bcryptjs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { largest } from '../../src/base/extremes.ts'
+import { largest } from '../../src/core/base/extremes.ts'
 import { soon, startSite, type Site } from './migration-site.ts'
 
 const isSkipped = process.env['DEBIAN_MACHINES'] === undefined

@@ -128,7 +128,7 @@ describe.skipIf(missing)(`packages ${missing}`, () => {
     const folder = newFolder('own node')
     const find = (pattern) => join(folder, globSync(pattern, { cwd: folder })[0])
     const natsServer = (await run(root, 'which', 'nats-server')).trim()
-    await run(root, node, 'src/cli/package/main.ts', '--quick', `--nats-server=${natsServer}`, `--output=${folder}`)
+    await run(root, node, 'scripts/package/main.ts', '--quick', `--nats-server=${natsServer}`, `--output=${folder}`)
     await run(folder, 'sh', '-ec', 'sha256sum --check *.sha256; tar -xf *.tar.gz; dpkg-deb --raw-extract *.deb debian')
     expect(await run(folder, 'sha256sum', '--check', 'sha256sums.txt')).toMatch(/\.tar\.gz: .*\n.*\.deb: /)
     const bin = newFolder('bin')

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { unreachedReceivers, unreachedTargets } from '../../src/cli/join/target-check.ts'
-import { nodeRouteTester } from '../../src/ports/node/http/route-tester.ts'
+import { nodeRouteTester } from '../../src/core/ports/node/http/route-tester.ts'
 
 const tester = nodeRouteTester({})
 

@@ -12,7 +12,7 @@ const syncingFiles = sourceFiles().flatMap(({ path, text }) => (syncs.test(text)
 const alertFolders = [
   'actors/{rule-group,notifier,alertmanager,route}',
   'src/{rules,notifier,alerting}',
-  'src/alerting/{alerts,routing,muting,notifying}',
+  'src/alerting/alertmanager/{alerts,routing,muting,notifying}',
   'cluster/shared-state',
 ]
 
@@ -23,12 +23,12 @@ const decidingFiles = [
   'protocols/bus/table-invariants.ts',
   'src/replication/{writing,spooling}/*.ts',
   'src/replication/replicas/{hand-over,log-changes,lost-deletions,local-replicas,replica-dropper,replica-reports,replica-work,shard-replicas}.ts',
-  'src/retention/*.ts',
-  'src/ruler/rule-store.ts',
-  'src/storage/main/{ack-tracker,log-feeder,record-sender,trim-log}.ts',
-  'src/storage/shared/{ledger,publishers}.ts',
-  'src/storage/worker/{block-deletions,shard,shard-loader,snapshot-schedule,snapshots}.ts',
-  'src/tsdb/{head/delete,compact/plan}.ts',
+  'src/storage/retention/*.ts',
+  'src/server/rule-store.ts',
+  'src/storage/shards/main/{ack-tracker,log-feeder,record-sender,trim-log}.ts',
+  'src/storage/shards/shared/{ledger,publishers}.ts',
+  'src/storage/shards/worker/{block-deletions,shard,shard-loader,snapshot-schedule,snapshots}.ts',
+  'src/storage/tsdb/{head/delete,compact/plan}.ts',
 ]
 
 export const mutatedFiles = [...syncingFiles, ...alertFolders.map((folder) => `${folder}/*.ts`), ...decidingFiles]

@@ -1,9 +1,9 @@
 // Buckets on Microsoft's own emulator.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { nodeClock } from '../../src/ports/node/clock.ts'
-import { nodeHttp } from '../../src/ports/node/http/http.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { nodeClock } from '../../src/core/ports/node/clock.ts'
+import { nodeHttp } from '../../src/core/ports/node/http/http.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { bucketConformance } from '../conformance/bucket.ts'
 import { azuriteAccount, azuriteMissing, startAzurite } from '../support/buckets/azurite.ts'
 import { azureYaml, bucketOf, testPorts } from '../support/buckets/objstore.ts'

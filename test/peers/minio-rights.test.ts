@@ -1,6 +1,6 @@
 // The life of a bucket in a real S3 service with versioning, with each right taken away in turn.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { hour } from '../support/buckets/history.ts'
 import { administer, configWithRights, minioMissing, startMinio } from '../support/buckets/minio.ts'
 import { backfill, nodeOf, oldMs, waitMs } from '../support/buckets/processes.ts'

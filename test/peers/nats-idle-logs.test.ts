@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { idleMs } from '../../cluster/nats/timers.ts'
-import { nodeClock } from '../../src/ports/node/clock.ts'
+import { nodeClock } from '../../src/core/ports/node/clock.ts'
 import { natsNode, newHive } from '../support/nats/hive.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'

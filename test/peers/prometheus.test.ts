@@ -1,7 +1,7 @@
 // Beside a real Prometheus: it writes into Promhive, reads from it, federates it, and starts on what Promhive stored.
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { labelsFromObject, printLabels } from '../../src/model/labels.ts'
+import { labelsFromObject, printLabels } from '../../src/core/model/labels.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { Server, ServerHome, type MatrixSeries } from '../support/server.ts'

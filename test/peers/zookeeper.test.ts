@@ -1,9 +1,9 @@
 // Members in a real ZooKeeper: they come, change and go; the line falls silent, and the server starts anew.
 import { connect, createServer, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { openMechanism } from '../../src/discovery/open.ts'
-import type { TargetGroup } from '../../src/model/target-group.ts'
-import { nodeClock } from '../../src/ports/node/clock.ts'
+import { openMechanism } from '../../src/ingest/discovery/open.ts'
+import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import { nodeClock } from '../../src/core/ports/node/clock.ts'
 import { discoveryBench, targetsOf } from '../support/discovery/discovery.ts'
 import { until } from '../support/processes.ts'
 import { missingZookeeper, Zookeeper } from '../support/discovery/zookeeper.ts'

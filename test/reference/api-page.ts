@@ -1,7 +1,7 @@
 // docs/reference/api.md, from the descriptions of the OpenAPI document and the recorded examples.
-import type { Parameter } from '../../src/api/prometheus/openapi-operation.ts'
-import type { OwnOperation } from '../../src/api/prometheus/openapi/own-operation.ts'
-import { fullDescription, ownTopics, templateOf } from '../../src/api/prometheus/openapi/own-paths.ts'
+import type { Parameter } from '../../src/web/api/prometheus/openapi-operation.ts'
+import type { OwnOperation } from '../../src/web/api/prometheus/openapi/own-operation.ts'
+import { fullDescription, ownTopics, templateOf } from '../../src/web/api/prometheus/openapi/own-paths.ts'
 import { partsOf, recordedExamples, type Exchange } from './exchange.ts'
 import { anchorOf, code, codeBlock, guideLink, page, paragraph, table, type Files } from './markdown.ts'
 

@@ -13,7 +13,7 @@ import { toolCommands } from '../../src/cli/tool/commands.ts'
 import { readableDefaults } from '../../src/cli/tool/readable-defaults.ts'
 import { toolIo } from '../../src/cli/tool/tool-io.ts'
 import { trialHelp } from '../../src/cli/try/command-line.ts'
-import { trialFlagTable } from '../../src/trial/flags.ts'
+import { trialFlagTable } from '../../src/analysis/trial/flags.ts'
 import { flagRow, serverPage, servers } from './flag-pages.ts'
 import { anchorOf, code, codeBlock, fromPlainText, page, paragraph, read, table, type Files } from './markdown.ts'
 

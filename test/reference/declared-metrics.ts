@@ -4,7 +4,7 @@
 // A declaration is a call, an object or a list with a name and a help text. A function of the same file may complete
 // the name, as in: const gauge = (name, help) => singleMetric('gauge', `promhive_cluster_${name}`, help)
 import { parseAst } from 'rolldown/parseAst'
-import { vanishedMetricsName } from '../../src/rules/selectors/needs.ts'
+import { vanishedMetricsName } from '../../src/alerting/rules/selectors/needs.ts'
 import { sourceFiles } from '../tidy/source.ts'
 
 export type Metric = Readonly<{ name: string; kind: string; help: string; labels: readonly string[] }>

@@ -2,9 +2,9 @@
 // The libraries for this job need the compiler API of TypeScript 5, which version 7 does not have.
 import { join } from 'node:path'
 import { API, SymbolFlags, TypeFlags, type Checker, type Project, type Type } from 'typescript/unstable/sync'
-import type { Schema } from '../../src/api/prometheus/openapi-schemas.ts'
-import { schemaPrefix, typeNamed } from '../../src/api/prometheus/openapi/own-operation.ts'
-import { ownTopics } from '../../src/api/prometheus/openapi/own-paths.ts'
+import type { Schema } from '../../src/web/api/prometheus/openapi-schemas.ts'
+import { schemaPrefix, typeNamed } from '../../src/web/api/prometheus/openapi/own-operation.ts'
+import { ownTopics } from '../../src/web/api/prometheus/openapi/own-paths.ts'
 import { root } from '../tidy/source.ts'
 import type { Files } from './markdown.ts'
 
@@ -16,7 +16,7 @@ export function schemasFile(): Files {
 
     const references = JSON.stringify(ownTopics).matchAll(new RegExp(`schemas/${schemaPrefix}(\\w+)`, 'g'))
     const schemas = converter.schemasFor(Array.from(references, ([, name]) => name!))
-    return { 'src/api/prometheus/openapi/own-schemas.json': `${JSON.stringify(schemas, null, 2)}\n` }
+    return { 'src/web/api/prometheus/openapi/own-schemas.json': `${JSON.stringify(schemas, null, 2)}\n` }
   } finally {
     compiler.close()
   }

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 home=$(mktemp -d)
 usual_node=$(PATH=node_modules/.bin:$PATH node -p process.execPath)
 # The build holds compiled code that only its own version of Node can use
-trap 'rm -rf "$home"; "$usual_node" src/cli/build/main.js' EXIT
+trap 'rm -rf "$home"; "$usual_node" scripts/build/main.js' EXIT
 
 package=node-linux-$(node -p process.arch)
 npm install --no-save --no-package-lock --no-audit --no-fund --prefix "$home" "$package@$1"
@@ -16,6 +16,6 @@ npm install --no-save --no-package-lock --no-audit --no-fund --prefix "$home" "$
 (
   export PATH=$home/node_modules/$package/bin:$PATH
   echo "peer: Node $(node -p process.versions.node)"
-  node src/cli/build/main.js
+  node scripts/build/main.js
   node node_modules/vitest/vitest.mjs run --project=quick
 )

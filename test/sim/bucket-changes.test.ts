@@ -1,9 +1,9 @@
 // A deletion applies only to the bucket that it was made for.
 import { expect, it } from 'vitest'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
-import { equals } from '../../src/model/matcher.ts'
-import { replaceFile } from '../../src/ports/disk.ts'
-import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { equals } from '../../src/core/model/matcher.ts'
+import { replaceFile } from '../../src/core/ports/disk.ts'
+import { ulidFrom } from '../../src/storage/tsdb/block/ulid.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { hour } from '../support/buckets/history.ts'
 import { aged, Scraped } from '../support/buckets/scraped.ts'

@@ -1,11 +1,11 @@
 // Copies, backups and servers that move in: each storage's deletions stay its own, and no sample is counted twice
 // without a warning.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { renameServer } from '../../src/cli/tool/bucket-rename.ts'
-import { lineageOf } from '../../src/history/identity/lineage.ts'
+import { lineageOf } from '../../src/storage/bucket/identity/lineage.ts'
 import { hour } from '../support/buckets/history.ts'
 import { advanceTogether, aged, newStore, Scraped, together } from '../support/buckets/scraped.ts'
 import { reloadLabels } from '../support/buckets/servers.ts'

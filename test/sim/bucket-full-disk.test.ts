@@ -1,6 +1,6 @@
 // An outage of the bucket that lasts until the disks are full.
 import { expect, it } from 'vitest'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
 import { variants } from '../support/long-tests.ts'

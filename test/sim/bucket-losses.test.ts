@@ -1,9 +1,9 @@
 // A bucket that loses objects or is down, while retention wants to remove the local blocks.
 import { describe, expect, it } from 'vitest'
-import { markForDeletion } from '../../src/history/blocks/marks.ts'
-import { isPatch } from '../../src/history/blocks/patches.ts'
+import { markForDeletion } from '../../src/storage/bucket/blocks/marks.ts'
+import { isPatch } from '../../src/storage/bucket/blocks/patches.ts'
 import { StorageVerification } from '../../src/replication/repair/verification.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
 import { isLong } from '../support/long-tests.ts'

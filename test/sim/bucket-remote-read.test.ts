@@ -1,7 +1,7 @@
 // Remote read of samples that are only in the bucket.
 import { expect, it } from 'vitest'
-import { Cancel } from '../../src/base/cancel.ts'
-import { equals } from '../../src/model/matcher.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { equals } from '../../src/core/model/matcher.ts'
 import { seriesBackend } from '../../src/server/prometheus/series-backend.ts'
 import { aged, Scraped } from '../support/buckets/scraped.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'

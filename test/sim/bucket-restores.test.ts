@@ -1,11 +1,11 @@
 // A storage that has missed a deletion loses only restored samples, and one that has all samples of its bucket does
 // without the bucket.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { uploadDirectory } from '../../src/cli/tool/bucket-upload.ts'
-import { equals } from '../../src/model/matcher.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { equals } from '../../src/core/model/matcher.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
 import { deleteSeries, reloadLabels, restore } from '../support/buckets/servers.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'

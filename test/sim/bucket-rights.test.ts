@@ -1,8 +1,8 @@
 // Buckets that refuse some requests or are down, and servers that follow another one under its labels.
 import { describe, expect, it } from 'vitest'
-import { silentLogger } from '../../src/base/logger.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
-import { originOf } from '../../src/data-directory/origin.ts'
+import { originOf } from '../../src/storage/data-directory/origin.ts'
 import { missedDeletions } from '../../src/server/hive/missed-deletions.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { hour } from '../support/buckets/history.ts'

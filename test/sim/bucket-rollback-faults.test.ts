@@ -1,7 +1,7 @@
 // A single server that has lost uploaded samples, although it has all blocks of its record.
 import { expect, it } from 'vitest'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { hour } from '../support/buckets/history.ts'
 import { BucketServer } from '../support/buckets/servers.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'

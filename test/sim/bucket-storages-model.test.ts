@@ -2,7 +2,7 @@
 // a Map for each. It judges by the manual alone. RUNS=50 runs more seeds, SEED=7 begins with another one, and
 // SHRINK=1 shortens a story that fails.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { renameServer } from '../../src/cli/tool/bucket-rename.ts'

@@ -1,8 +1,8 @@
 // A wall clock that was wrong and is put right: what comes afterwards is stored beside what was written ahead of its
 // time.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 

@@ -1,7 +1,7 @@
 // A replay finds blocks by their names, and drops their samples from the head. It cuts at other moments than the first
 // run, and may repeat deletions. Whichever step of the cuts a crash follows, the samples must be those of a plain Set.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { isLong } from '../support/long-tests.ts'
 import { DrivenWorker } from '../support/storage/driven-worker.ts'
 

@@ -2,9 +2,9 @@
 // its labels. A bucket loses exactly the samples that were deleted for it. RUNS=50 runs more seeds, and SEED=7 begins
 // with another one.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
-import { equals } from '../../src/model/matcher.ts'
+import { equals } from '../../src/core/model/matcher.ts'
 import { hour } from '../support/buckets/history.ts'
 import { Scraped } from '../support/buckets/scraped.ts'
 import { deleteSeries } from '../support/buckets/servers.ts'

@@ -1,16 +1,16 @@
 // A deletion applies exactly to the samples that were stored before it, wherever they are and whenever they reappear.
 import { expect, it, onTestFinished } from 'vitest'
-import { withPatches } from '../../src/history/blocks/patches.ts'
-import { equals } from '../../src/model/matcher.ts'
+import { withPatches } from '../../src/storage/bucket/blocks/patches.ts'
+import { equals } from '../../src/core/model/matcher.ts'
 import { HistoryWorld, hour, readText } from '../support/buckets/history.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
 import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
-import { seal } from '../../src/replication/replicas/sealed-blocks.ts'
-import { directoryOf, makeDurableDirectory, replaceFile } from '../../src/ports/disk.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
-import { originOf } from '../../src/data-directory/origin.ts'
-import { readLedgers } from '../../src/storage/shared/ledger.ts'
+import { seal } from '../../src/storage/data-directory/sealed-blocks.ts'
+import { directoryOf, makeDurableDirectory, replaceFile } from '../../src/core/ports/disk.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
+import { originOf } from '../../src/storage/data-directory/origin.ts'
+import { readLedgers } from '../../src/storage/shards/shared/ledger.ts'
 import { Scraped } from '../support/buckets/scraped.ts'
 
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))

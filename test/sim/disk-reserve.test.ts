@@ -1,10 +1,10 @@
 // Merges, imports and repairs run inside the reserve if they are small beside the free space. Otherwise they leave it
 // to new samples, say so, and continue when there is room.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { spareBytes } from '../../src/ports/disk-reserve.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { linkBlock } from '../../src/tsdb/block/directory.ts'
-import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { spareBytes } from '../../src/core/ports/disk-reserve.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { linkBlock } from '../../src/storage/tsdb/block/directory.ts'
+import { ulidFrom } from '../../src/storage/tsdb/block/ulid.ts'
 import { smallWorld } from '../support/storage/world.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'

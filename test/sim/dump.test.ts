@@ -3,11 +3,11 @@
 //
 //   life ─▶ copies of the disk before some of its operations:   as it is │ after a crash │ as it is, and a later one from some call on
 import { expect, it } from 'vitest'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { SampleColumns } from '../../src/model/samples.ts'
-import type { Disk } from '../../src/ports/disk.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { SampleColumns } from '../../src/core/model/samples.ts'
+import type { Disk } from '../../src/core/ports/disk.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { viewLog } from '../../cluster/embedded/log-open.ts'
 import { readSelector, ToolDatabase } from '../../src/cli/tool/tsdb/database.ts'
 import { variants } from '../support/long-tests.ts'

@@ -1,6 +1,6 @@
 // What the pager gets from servers with an embedded Alertmanager, through restarts and partitions.
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm, scheduleFaults } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { openEmbeddedLog, type EmbeddedLog } from '../../cluster/embedded/log.ts'
 import type { LogReadFailure } from '../../cluster/ports.ts'
 import { readFailureOf } from '../../cluster/read-failure.ts'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { isLong, variants } from '../support/long-tests.ts'
 
 const segmentBytes = 24 << 10

@@ -1,11 +1,11 @@
 // Rules whose selectors find nothing, on whole servers in virtual time.
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { channels } from '../../protocols/bus/control.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 
 const minuteMs = 60_000
 /** Long enough for the lookback, a period of the checks, and their repetition. */

@@ -1,10 +1,10 @@
 // Blocks that a Prometheus wrote have series of all shards: each worker reads its own of them, so that no series comes
 // twice.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
-import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
+import { readMeta, writeMeta } from '../../src/storage/tsdb/block/meta.ts'
 import { variants } from '../support/long-tests.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'

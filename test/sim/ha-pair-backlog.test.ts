@@ -1,17 +1,17 @@
 // Both servers of an HA pair send a backlog to a node with little memory, which writes the first one to blocks before
 // the second arrives.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { memoryBudget } from '../../src/base/memory/memory-budget.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { WriteReceiver } from '../../src/ingest/receiver/remote-write.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { memoryBudget } from '../../src/core/base/memory/memory-budget.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { Receiving } from '../../src/server/prometheus/receiving.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { openPairLog } from '../../src/server/storage/pair-log.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 
 const stepMs = 60_000

@@ -1,9 +1,9 @@
 // An HA pair sends a changing fleet to a storage with several shards and workers, with random phases, delays and
 // batches. The expected results are what the servers themselves have scraped.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { equals } from '../../src/model/matcher.ts'
-import { matcherOfValues, Scope } from '../../src/model/scope.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { equals } from '../../src/core/model/matcher.ts'
+import { matcherOfValues, Scope } from '../../src/core/model/scope.ts'
 import { isLong } from '../support/long-tests.ts'
 import { flawsOf, pairFaults } from '../support/storage/ha-pair.ts'
 import { fleetRequests, miscounts, steadyPods } from '../support/storage/pair-fleet.ts'

@@ -1,7 +1,7 @@
 // The servers of an HA pair send a backlog in a drawn order, as parallel queues do. Every request gets status 204, so
 // the model is plain: each sample is stored, or a stored one of the partner is near it.
 import { describe, expect, it } from 'vitest'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import { isLong } from '../support/long-tests.ts'
 import { stored } from '../support/storage/pair-receivers.ts'
 

@@ -1,11 +1,11 @@
 // What a start makes of the files of the head: those nobody names any more go, and how far a shard's blocks reach is
 // known after it.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { checkSnapshot, partsOf } from '../../src/tsdb/head/snapshot-read.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { checkSnapshot, partsOf } from '../../src/storage/tsdb/head/snapshot-read.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_800_000

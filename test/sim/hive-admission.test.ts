@@ -1,7 +1,7 @@
 // A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole
 // hive.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { variants } from '../support/long-tests.ts'

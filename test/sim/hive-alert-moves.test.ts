@@ -1,10 +1,10 @@
 // Rule groups move between nodes while their alerts begin, fire and end. ALERTS must be that of a server that never
 // stopped.
 import { expect, it } from 'vitest'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelValue } from '../../src/model/labels.ts'
-import { groupPhaseMs, slotBefore } from '../../src/rules/slots.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelValue } from '../../src/core/model/labels.ts'
+import { groupPhaseMs, slotBefore } from '../../src/alerting/rules/slots.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

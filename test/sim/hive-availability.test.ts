@@ -1,8 +1,8 @@
 // While every shard has an intact replica, no query fails. The queries follow each other closely, because a hive passes
 // through some states in less than a second. RUNS=… runs each event with that many seeds.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Workload } from '../../src/simulation/workload.ts'

@@ -1,13 +1,13 @@
 // The runbook's repair of a damaged block in a hive: the node copies its replica again
 // (docs/runbook.md#a-block-is-damaged).
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { isBlockOf } from '../../src/storage/shared/shard-files.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { isBlockOf } from '../../src/storage/shards/shared/shard-files.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Workload } from '../../src/simulation/workload.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 
 it.each(['meta.json', 'index'])('a replica that is copied again replaces a block with a damaged %s', async (file) => {
   const rng = seededRng(1)

@@ -1,7 +1,7 @@
 // Disks and clocks that go wrong at moments which real processes rarely hit (test/e2e/hive-{disks,clocks}.test.ts).
 import { expect, it } from 'vitest'
 import { usedBytes } from '../../cluster/placement/disk-space.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { runningHive } from '../support/hive/running.ts'
 
 const setRetention = (world, name, retention) => {

@@ -2,8 +2,8 @@
 // The rest of a shutdown may take long, for requests, receivers and snapshots, and the node sends heartbeats until
 // then.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { evaluationMs, intervalMs } from '../../src/simulation/configuration.ts'
 import { runningHive } from '../support/hive/running.ts'
 

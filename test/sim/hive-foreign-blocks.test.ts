@@ -1,11 +1,11 @@
 // Every node of a hive has the blocks that Prometheus has left, whichever shards it has. Deletions and retention must
 // reach all of them.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const names = ['a', 'b', 'c', 'd']

@@ -1,7 +1,7 @@
 // Hives that run their own NATS servers. RUNS=… runs as many seeds as it says, from SEED=… on, and LONG=1 three
 // hundred. `promhive sim --joined` runs them too.
 import { expect, it, onTestFinished } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { testQuery } from '../../src/replication/maintenance/test-query.ts'
 import { clusterMetrics } from '../../src/replication/status/hive-metrics.ts'
 import { clusterStatus } from '../../src/replication/status/hive-status.ts'
@@ -9,8 +9,8 @@ import { waitFor } from '../../src/simulation/managed/events.ts'
 import { liveManagedHive } from '../../src/simulation/managed/managed-life.ts'
 import { ManagedWorld } from '../../src/simulation/managed/managed-world.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const runs = Number(process.env['RUNS'] ?? (isLong ? 300 : 1))

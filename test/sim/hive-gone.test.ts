@@ -3,9 +3,9 @@
 // good, and is told.
 import { expect, it } from 'vitest'
 import { goneStatus } from '../../src/replication/replicas/data-loss-logger.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelValue } from '../../src/model/labels.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelValue } from '../../src/core/model/labels.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Workload } from '../../src/simulation/workload.ts'

@@ -1,11 +1,11 @@
 // A hive with a bucket in virtual time. Its nodes keep samples for a few minutes only: whatever happens to nodes and
 // bucket, every sample is answered, once.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { CatalogReader } from '../../src/history/catalog.ts'
-import { labelValue } from '../../src/model/labels.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { CatalogReader } from '../../src/storage/bucket/catalog.ts'
+import { labelValue } from '../../src/core/model/labels.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { taskItem } from '../../cluster/placement/work-item.ts'

@@ -1,8 +1,8 @@
 // Each node of a hive appends a scrape every second, in which all series have the same value. Rules on all nodes must
 // never find two values, whatever happens to NATS and the network, and must keep seeing new scrapes.
 import { expect, it, onTestFinished } from 'vitest'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 

@@ -1,10 +1,10 @@
 // A second fault while the NATS servers are down. A replica that has missed spooled records gets them later, and says
 // so until then. The work of a dead node goes on.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelValue } from '../../src/model/labels.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelValue } from '../../src/core/model/labels.ts'
 import { alertmanagers, hosts } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

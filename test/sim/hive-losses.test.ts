@@ -1,10 +1,10 @@
 // Two of three nodes never come back, and some shards had no other replica.
 // The node that is left goes on, and is whole once somebody says that they are lost.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelValue } from '../../src/model/labels.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelValue } from '../../src/core/model/labels.ts'
 import { alertmanagers } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

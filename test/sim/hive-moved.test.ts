@@ -1,8 +1,8 @@
 // Nodes go to other, empty NATS servers one after the other.
 // What the last one wrote meanwhile is in no in-sync replica when the new logs begin.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
 import { variants } from '../support/long-tests.ts'
 import { runningHive } from '../support/hive/running.ts'
 

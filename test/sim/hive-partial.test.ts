@@ -1,9 +1,9 @@
 // While all nodes with an in-sync replica of a shard are down, another node makes a partial replica from the log.
 // It never passes for an in-sync one.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Workload } from '../../src/simulation/workload.ts'

@@ -1,13 +1,13 @@
 // Ordinary operations on a hive must not fail, or look like failures, because of a node that is down or a slow NATS.
 import { expect, it, onTestFinished } from 'vitest'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
 import { testQuery } from '../../src/replication/maintenance/test-query.ts'
 import { Admin } from '../../src/server/prometheus/admin.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { readMeta } from '../../src/tsdb/block/meta.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { readMeta } from '../../src/storage/tsdb/block/meta.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
 
 async function hiveOf(names, options = {}) {

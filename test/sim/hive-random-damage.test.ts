@@ -2,12 +2,12 @@
 // and split shards. RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand. EVENTS=1 prints the log of
 // a seed that fails.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { damageReplica } from '../support/hive/file-damage.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 import { isLong } from '../support/long-tests.ts'
-import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { readMeta, writeMeta } from '../../src/storage/tsdb/block/meta.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 4))

@@ -1,8 +1,8 @@
 // Planned maintenance: nodes that are down for long, return, and are left alone before they have caught up.
 import { afterEach, describe, expect, it } from 'vitest'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { StorageVerification } from '../../src/replication/repair/verification.ts'
 import { hosts } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
@@ -12,8 +12,8 @@ import { honest } from '../../src/simulation/mistakes.ts'
 import { rebootsPlan } from '../../src/simulation/plan.ts'
 import { watchReplicaRemovals } from '../../src/simulation/replica-removals.ts'
 import { Workload } from '../../src/simulation/workload.ts'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { isLong } from '../support/long-tests.ts'
 
 let world

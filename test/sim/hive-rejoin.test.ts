@@ -1,8 +1,8 @@
 // The cable of a machine is pulled, and plugged in again. The machine `a` has the target on loopback. Flags have their
 // defaults, and intervals are 15 s.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { equals } from '../../src/model/matcher.ts'
-import { QueryService } from '../../src/query/query-service.ts'
+import { equals } from '../../src/core/model/matcher.ts'
+import { QueryService } from '../../src/storage/query/query-service.ts'
 import { notifiedWithin, started } from '../support/paging/cases.ts'
 import { separateAlertmanager, type Site, type SiteOptions } from '../support/paging/site.ts'
 

@@ -1,9 +1,9 @@
 // The nodes of a hive load a changed job, together or one by one. Series that the change keeps must have no gap, and
 // the others must end.
 import { describe, expect, it } from 'vitest'
-import { utf8Bytes } from '../../src/base/bytes.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { utf8Bytes } from '../../src/core/base/bytes.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

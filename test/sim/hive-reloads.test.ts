@@ -2,9 +2,9 @@
 // alert fires.
 import { expect, it } from 'vitest'
 import { channels } from '../../protocols/bus/control.ts'
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { compareText } from '../../src/model/labels.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
+import { compareText } from '../../src/core/model/labels.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { alertmanagers, configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

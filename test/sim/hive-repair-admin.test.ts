@@ -1,11 +1,11 @@
 // Losses and imports together with snapshots, backups, deletions and retention.
 import { expect, it, onTestFinished } from 'vitest'
 import { Admin } from '../../src/server/prometheus/admin.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
-import { readMeta } from '../../src/tsdb/block/meta.ts'
-import { derivedUlid } from '../../src/tsdb/block/ulid.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
+import { readMeta } from '../../src/storage/tsdb/block/meta.ts'
+import { derivedUlid } from '../../src/storage/tsdb/block/ulid.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 

@@ -1,11 +1,11 @@
 // The rules of docs/internals/repair.md, each in the situation that needs it.
 import { expect, it, onTestFinished } from 'vitest'
-import { firstScrubMs } from '../../src/storage/worker/repair/scrub.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
-import { readMeta } from '../../src/tsdb/block/meta.ts'
+import { firstScrubMs } from '../../src/storage/shards/worker/repair/scrub.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
+import { readMeta } from '../../src/storage/tsdb/block/meta.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { every } from '../../src/ports/clock.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { every } from '../../src/core/ports/clock.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
 

@@ -1,7 +1,7 @@
 // /-/available holds a rollout back until a node has its replicas, but never leaves clients without a node.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
 
 const names = ['a', 'b', 'c']

@@ -1,7 +1,7 @@
 // A backlog with rejected samples is sent by nodes that never applied its records, because they copied their replicas
 // later.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

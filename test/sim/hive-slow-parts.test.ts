@@ -1,8 +1,8 @@
 // A part that is slow but alive must not slow down the clients of the other nodes, and the protection against that must
 // do no harm.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { clusterBackend } from '../../src/server/hive/cluster-backend.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

@@ -3,9 +3,9 @@
 import { writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { writeEveryMs } from '../../actors/membership/timers.ts'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm, drawFaults, printFault, scheduleFaults } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 

@@ -1,17 +1,17 @@
 // What a shard holds besides plain samples survives its split. scripts/splits.txt has the faults.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { shardDirectory } from '../../src/storage/shared/shard-files.ts'
-import { shardsOf } from '../../src/data-directory/layout.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { ByteWriter, utf8Text } from '../../src/base/bytes.ts'
-import { encodeLabels } from '../../src/model/label-bytes.ts'
-import { writeReplicaTag } from '../../src/model/senders/replica-tag.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { shardDirectory } from '../../src/storage/shards/shared/shard-files.ts'
+import { shardsOf } from '../../src/storage/data-directory/layout.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { ByteWriter, utf8Text } from '../../src/core/base/bytes.ts'
+import { encodeLabels } from '../../src/core/model/label-bytes.ts'
+import { writeReplicaTag } from '../../src/core/model/senders/replica-tag.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Workload } from '../../src/simulation/workload.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
-import { readMeta } from '../../src/tsdb/block/meta.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
+import { readMeta } from '../../src/storage/tsdb/block/meta.ts'
 
 const timeout = 120_000
 const all = [{ name: '__name__', kind: '=', value: 'm' }]

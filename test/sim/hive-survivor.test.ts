@@ -1,7 +1,7 @@
 // A node that is left without NATS and the other machines pages like the survivor of a pair. Flags have their defaults,
 // intervals are 15 s.
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { Cancel } from '../../src/base/cancel.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
 import { Peers } from '../../src/replication/peers/peers.ts'
 import { HiveLog } from '../../src/replication/writing/hive-log.ts'
 import { ShardWriter } from '../../src/replication/writing/shard-writer.ts'

@@ -1,9 +1,9 @@
 // Each target that any node knows is scraped by a node for which it means the same machine, or has `up` 0.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { channels } from '../../protocols/bus/control.ts'
-import { utf8Bytes } from '../../src/base/bytes.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { utf8Bytes } from '../../src/core/base/bytes.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

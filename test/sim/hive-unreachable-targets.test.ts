@@ -1,8 +1,8 @@
 // One node loses its route to the targets. The others must scrape them, but a real outage must move nothing.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { utf8Bytes } from '../../src/base/bytes.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { utf8Bytes } from '../../src/core/base/bytes.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { clusterBackend } from '../../src/server/hive/cluster-backend.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'

@@ -1,9 +1,9 @@
 // Queries read from a replica in their node's zone where there is one, and still see every acknowledged sample.
 import { expect, it, vi } from 'vitest'
 import { LogStatus } from '../../src/replication/writing/log-status.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Workload } from '../../src/simulation/workload.ts'

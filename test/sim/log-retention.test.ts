@@ -1,7 +1,7 @@
 // The log shares the size limit with the blocks. Windows last four minutes here, so a checkpoint comes every minute,
 // and six minutes of backlog are protected. test/twin/retention.long.test.ts has the real times.
 import { expect, it, vi } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { everything } from '../support/storage/model.ts'
 import { Life } from '../support/storage/sender-life.ts'
 import { smallWorld } from '../support/storage/world.ts'

@@ -1,9 +1,9 @@
 // A start whose log is much larger than what may wait for a storage worker.
 import { expect, it } from 'vitest'
-import { unappliedBytesMax } from '../../src/storage/main/record-backlog.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { unappliedBytesMax } from '../../src/storage/shards/main/record-backlog.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedCompute } from '../../src/core/ports/simulated/compute.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 

@@ -2,11 +2,11 @@
 // table becomes even again, every shard keeps an in-sync replica, and every slot of work is exactly one node's in the
 // end.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { simulatedClock } from '../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { simulatedClock } from '../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
 import { taskItem } from '../../cluster/placement/work-item.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'

@@ -1,18 +1,18 @@
 // Series whose samples change between floats, native histograms and staleness markers: however they are divided into
 // appends, all of them are there.
 import { describe, expect, it } from 'vitest'
-import { silentLogger, type Logger } from '../../src/base/logger.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { silentLogger, type Logger } from '../../src/core/base/logger.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { decompressors } from '../../src/server/storage/decompressors.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
-import { takeOver } from '../../src/data-directory/takeover.ts'
-import { labelsFromObject } from '../../src/model/labels.ts'
-import { staleNaN } from '../../src/model/staleness.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { staleHistogram } from '../../src/tsdb/chunks/histogram.ts'
+import { takeOver } from '../../src/storage/data-directory/takeover.ts'
+import { labelsFromObject } from '../../src/core/model/labels.ts'
+import { staleNaN } from '../../src/core/model/staleness.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { staleHistogram } from '../../src/storage/tsdb/chunks/histogram.ts'
 import { everything } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { histogramRecord, logSegment, samplesRecord, seriesRecord } from '../support/tsdb/prometheus-log.ts'
 
 const startMs = 1_699_999_920_000

@@ -1,7 +1,7 @@
 // A downtime must not hide or delay the page of a real outage. All flags have their defaults, and intervals are 15 s.
 import { describe, expect, it } from 'vitest'
-import { acknowledgementDraft } from '../../src/alerting/muting/acknowledgements.ts'
-import { equals } from '../../src/model/matcher.ts'
+import { acknowledgementDraft } from '../../src/alerting/alertmanager/muting/acknowledgements.ts'
+import { equals } from '../../src/core/model/matcher.ts'
 import { draft } from '../support/alertmanager/shared-state.ts'
 import { brokenRule, inOneGroup, notifiedWithin, paged, restart, started } from '../support/paging/cases.ts'
 import { chartRules, recordingsOf } from '../support/paging/shipped-rules.ts'

@@ -1,8 +1,8 @@
 // Every promqltest script on a storage that was restarted between loading and evaluating, and on a hive of three nodes.
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { loadConfiguration } from '../../src/server/prometheus/configuration.ts'
 import { nodeConfiguration } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'

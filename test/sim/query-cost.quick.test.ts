@@ -1,17 +1,17 @@
 // --enable-feature=query-cost over a real storage: what a query is expected to read and does read, and limits of both,
 // with one worker and with several.
 import { expect, it } from 'vitest'
-import { QueryService, type QueryInput } from '../../src/query/query-service.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { utf8Text } from '../../src/base/bytes.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelsFromObject } from '../../src/model/labels.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { QueryService, type QueryInput } from '../../src/storage/query/query-service.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { utf8Text } from '../../src/core/base/bytes.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelsFromObject } from '../../src/core/model/labels.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-import { shardsQueryable } from '../../src/query/shards-queryable.ts'
+import { shardsQueryable } from '../../src/storage/query/shards-queryable.ts'
 
 const startMs = 1_699_999_920_000
 

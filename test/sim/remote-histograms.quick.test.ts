@@ -1,19 +1,19 @@
 // With promql-native-histograms-as-classic, selectors for classic series also find the native histograms of other
 // servers.
 import { expect, it } from 'vitest'
-import { QueryService } from '../../src/query/query-service.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelsFromObject, labelValue, printLabels } from '../../src/model/labels.ts'
-import { compileMatchers } from '../../src/model/matching.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { QueryService } from '../../src/storage/query/query-service.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelsFromObject, labelValue, printLabels } from '../../src/core/model/labels.ts'
+import { compileMatchers } from '../../src/core/model/matching.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { allFeatures } from '../../src/promql/parse/parse.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { parseTestHistogram } from '../../src/promql/promqltest/series-description.ts'
-import { shardsQueryable } from '../../src/query/shards-queryable.ts'
-import { withRemoteRead } from '../../src/query/remote-read/queryable.ts'
+import { shardsQueryable } from '../../src/storage/query/shards-queryable.ts'
+import { withRemoteRead } from '../../src/storage/query/remote-read/queryable.ts'
 
 const nowMs = 1_699_999_920_000
 const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')

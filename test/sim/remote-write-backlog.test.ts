@@ -1,10 +1,10 @@
 // A receiver that refuses what is an hour behind its newest sample gets a backlog of hours whole, from all senders in
-// step (src/remote-write/pace.ts). A sender that cannot keep step delays the others only for a while.
+// step (src/storage/remote-write/pace.ts). A sender that cannot keep step delays the others only for a while.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { scopeOf } from '../../protocols/bus/cluster-table.ts'
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { encodeLabels, placementHash } from '../../src/model/label-bytes.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import { encodeLabels, placementHash } from '../../src/core/model/label-bytes.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm, scheduleFaults } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'

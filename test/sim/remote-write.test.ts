@@ -1,7 +1,7 @@
 // Remote write from a storage on a simulated disk to a receiver on a simulated network, in virtual time: whatever the
 // receiver does and wherever the program ends, every sample comes, in order, and none twice where it was answered.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { variants } from '../support/long-tests.ts'
 import { Life } from '../support/storage/sender-life.ts'
 

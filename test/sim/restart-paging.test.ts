@@ -1,7 +1,7 @@
 // Restarts, renames, restores and clock steps must not change what the pager gets. Each case also runs without its
 // event, as a control. All flags have their defaults, and intervals are 15 s unless a case says otherwise.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import { brokenRule, inOneGroup, notifiedWithin, paged, restart, started } from '../support/paging/cases.ts'
 import { defaultGroupIntervalMs, heartbeatRule } from '../support/paging/site.ts'
 

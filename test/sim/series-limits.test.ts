@@ -1,13 +1,13 @@
 // Series limits in whole storages and hives, in virtual time.
 import { expect, it } from 'vitest'
-import { memoryBudget } from '../../src/base/memory/memory-budget.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { staleNaN } from '../../src/model/staleness.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { memoryBudget } from '../../src/core/base/memory/memory-budget.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { staleNaN } from '../../src/core/model/staleness.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { limitStatus } from '../../src/server/storage/limit-status.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { everything, readAll } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 

@@ -1,17 +1,17 @@
 // Instant queries answer series in the order in which they were created, whatever the number of shards and workers,
 // over restarts as well.
 import { expect, it } from 'vitest'
-import { QueryService } from '../../src/query/query-service.ts'
-import { Cancel } from '../../src/base/cancel.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { labelsFromObject, labelValue } from '../../src/model/labels.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { QueryService } from '../../src/storage/query/query-service.ts'
+import { Cancel } from '../../src/core/base/cancel.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { labelsFromObject, labelValue } from '../../src/core/model/labels.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { allFeatures } from '../../src/promql/parse/parse.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-import { shardsQueryable } from '../../src/query/shards-queryable.ts'
+import { shardsQueryable } from '../../src/storage/query/shards-queryable.ts'
 
 const startMs = 1_699_999_920_000
 

@@ -2,19 +2,19 @@
 // them and sends it to an Alertmanager that fails now and then; it crashes once on the way. Everything it did, to the
 // millisecond, is a function of the seed.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { simulatedNetwork } from '../../src/ports/simulated/http.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../src/core/ports/simulated/http.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
 import { loadConfiguration, type Loaded } from '../../src/server/prometheus/configuration.ts'
 import { Roles } from '../../src/server/prometheus/roles.ts'
 import { settingsOf } from '../../src/server/prometheus/settings.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
 import { channels } from '../../protocols/bus/control.ts'
 import { memoryFiles } from '../support/config-files.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const parsed = parseServeFlags(['--config.file=/prometheus.yml', '--storage.tsdb.path=/data'], {

@@ -1,13 +1,13 @@
 // A node of a hive may drop a replica while it writes a snapshot. New series of other shards then get the numbers of
 // the replica's series.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { makeDurableDirectory } from '../../src/ports/disk.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { encodeLabels, placementHash } from '../../src/model/label-bytes.ts'
-import { labelsFromObject } from '../../src/model/labels.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { makeDurableDirectory } from '../../src/core/ports/disk.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
+import { ByteWriter } from '../../src/core/base/bytes.ts'
+import { encodeLabels, placementHash } from '../../src/core/model/label-bytes.ts'
+import { labelsFromObject } from '../../src/core/model/labels.ts'
 import { openSeries, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 

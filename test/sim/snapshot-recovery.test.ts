@@ -1,12 +1,12 @@
 // Snapshots that an older version has renamed to `damaged-snapshot-…`. test/e2e/upgrade.test.ts does the same with the
 // real older programs.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { OwnHead } from '../../src/cli/tool/tsdb/head.ts'
-import { compareText, labelsFromObject, printLabels } from '../../src/model/labels.ts'
-import { compileMatchers } from '../../src/model/matching.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { compareText, labelsFromObject, printLabels } from '../../src/core/model/labels.ts'
+import { compileMatchers } from '../../src/core/model/matching.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
 import { variants } from '../support/long-tests.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 

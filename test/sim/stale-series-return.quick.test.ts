@@ -1,8 +1,8 @@
 // A stale series may return while it is being cut into blocks. A replay drops it from the head at once, and relies on
 // these blocks.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 

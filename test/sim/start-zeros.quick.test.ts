@@ -1,15 +1,15 @@
 // Zeros at start times in a storage that accepts late samples. Among older samples, a zero would count as a counter
 // reset.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { origin } from '../../src/model/senders/sample-origin.ts'
-import { staleNaN } from '../../src/model/staleness.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { origin } from '../../src/core/model/senders/sample-origin.ts'
+import { staleNaN } from '../../src/core/model/staleness.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { StartZeros } from '../../protocols/remote/start-zeros.ts'
 import { WriteColumns } from '../../protocols/remote/write-columns.ts'
-import { Elections } from '../../src/pairs/election/elections.ts'
-import { PairAppender } from '../../src/pairs/election/pair-appender.ts'
-import { labelBytes } from '../../src/model/label-bytes.ts'
+import { Elections } from '../../src/ingest/ha-pairs/election/elections.ts'
+import { PairAppender } from '../../src/ingest/ha-pairs/election/pair-appender.ts'
+import { labelBytes } from '../../src/core/model/label-bytes.ts'
 import { readAll } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 

@@ -1,14 +1,14 @@
 // Files of the storage that bad sectors or people have changed: never a wrong answer; what is damaged is named and set
 // aside, the rest is served.
 import { describe, expect, it } from 'vitest'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-import { Gaps } from '../../src/storage/shared/gaps.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 
 const baseMs = 1_699_999_920_000
 const names = ['a', 'bb', 'ccc', 'dddd']

@@ -1,11 +1,11 @@
 // Deletions go through the log: they hold for blocks as for the head, after a crash as well, and never for what was
 // appended after them.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_920_000

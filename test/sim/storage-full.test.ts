@@ -1,12 +1,12 @@
 // A disk that fills up and gets room again: nothing acknowledged is lost, what is refused is refused as "no space",
 // and everything goes on by itself.
 import { expect, it } from 'vitest'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { seededRng } from '../../src/base/rng.ts'
+import { PromhiveError } from '../../src/core/base/errors.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_920_000

@@ -1,13 +1,13 @@
 // What the storage of a machine does over time: workers that die, blocks that come and go, retention, late samples.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import type { MetricFamily } from '../../src/base/metrics.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import type { MetricFamily } from '../../src/core/base/metrics.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
-import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { simulatedCompute } from '../../src/core/ports/simulated/compute.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_920_000

@@ -2,12 +2,12 @@
 // is taken over: what is damaged is named, no sample comes that was never written, and what stands before the damage is
 // there.
 import { expect, it, describe } from 'vitest'
-import { silentLogger, type Logger } from '../../src/base/logger.ts'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { silentLogger, type Logger } from '../../src/core/base/logger.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import { decompressors } from '../../src/server/storage/decompressors.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
-import { takeOver, type Takeover } from '../../src/data-directory/takeover.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { takeOver, type Takeover } from '../../src/storage/data-directory/takeover.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { PrometheusDirectory } from '../support/storage/prometheus-directory.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'

@@ -1,11 +1,11 @@
 // A block may be written and then fail to open, for example when the process has too many open files. Its samples must
 // stay readable, and it must not appear later without the deletions that it has missed.
 import { describe, expect, it } from 'vitest'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { blockNames } from '../../src/tsdb/block/directory.ts'
-import { writeMeta } from '../../src/tsdb/block/meta.ts'
+import { operations } from '../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
+import { writeMeta } from '../../src/storage/tsdb/block/meta.ts'
 import { DrivenWorker } from '../support/storage/driven-worker.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'

@@ -1,11 +1,11 @@
 // Every window as one block beside those of the shards, for programs that take blocks of one time for damage.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { newCompaction, readMeta, type BlockMeta } from '../../src/tsdb/block/meta.ts'
-import { PageCache } from '../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../src/tsdb/block/reader.ts'
-import { planWholeBlocks, wholeBlockNames } from '../../src/tsdb/compact/whole-blocks.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { newCompaction, readMeta, type BlockMeta } from '../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../src/storage/tsdb/block/reader.ts'
+import { planWholeBlocks, wholeBlockNames } from '../../src/storage/tsdb/compact/whole-blocks.ts'
 import { openSeries, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 

@@ -1,14 +1,14 @@
 // Snapshots that are written in steps while records go on being applied, in a storage worker that stops at any
 // operation of its disk: with what its snapshots hold and the log behind them it is the same as one that never stopped.
 import { expect, it } from 'vitest'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
-import { labelBytes } from '../../src/model/label-bytes.ts'
-import { labelsFromObject } from '../../src/model/labels.ts'
-import type { WorkerPort } from '../../src/ports/compute.ts'
-import { simulatedClock, type SimulatedClock } from '../../src/ports/simulated/clock.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { simulatedRandom } from '../../src/ports/simulated/random.ts'
-import { staleHistogram } from '../../src/tsdb/chunks/histogram.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
+import { labelBytes } from '../../src/core/model/label-bytes.ts'
+import { labelsFromObject } from '../../src/core/model/labels.ts'
+import type { WorkerPort } from '../../src/core/ports/compute.ts'
+import { simulatedClock, type SimulatedClock } from '../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../src/core/ports/simulated/random.ts'
+import { staleHistogram } from '../../src/storage/tsdb/chunks/histogram.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'
 import {
   cancelSlots,
@@ -16,7 +16,7 @@ import {
   type WorkerRecord,
   type WorkerSetup,
   type ToWorker,
-} from '../../src/storage/shared/worker-protocol.ts'
+} from '../../src/storage/shards/shared/worker-protocol.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { variants } from '../support/long-tests.ts'
 import { everything } from '../support/storage/model.ts'

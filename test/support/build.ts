@@ -3,7 +3,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isBuilt } from '../../src/cli/build/inputs.js'
+import { isBuilt } from '../../src/cli/build-inputs.js'
 import { root } from './server.ts'
 
 const changedMs = (path: string): number => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs ?? 0
@@ -15,11 +15,11 @@ export async function buildUiIfStale(): Promise<void> {
   const inputs = [
     'package-lock.json',
     'README.md',
-    ...['src/cli/build', 'src/ui', 'protocols/http', 'docs'].flatMap(below),
+    ...['scripts/build', 'src/web/ui', 'protocols/http', 'docs'].flatMap(below),
   ]
   const builtMs = changedMs('dist/ui/index.html')
   if (inputs.every((path) => changedMs(path) < builtMs)) return
-  const { buildUi } = await import('../../src/cli/build/ui.ts')
+  const { buildUi } = await import('../../scripts/build/ui.ts')
   await buildUi(join(root, 'src'), join(root, 'dist/ui'))
 }
 
@@ -31,5 +31,5 @@ export function areLibrariesBuilt(): boolean {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   if (isBuilt(root)) await buildUiIfStale()
-  else await (await import('../../src/cli/build/bundle.ts')).build()
+  else await (await import('../../scripts/build/bundle.ts')).build()
 }

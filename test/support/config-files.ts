@@ -1,4 +1,4 @@
-import { utf8Bytes } from '../../src/base/bytes.ts'
+import { utf8Bytes } from '../../src/core/base/bytes.ts'
 import type { LoadOptions } from '../../src/config/prometheus-config.ts'
 
 /** Files in memory for loadConfig; globs may hold one *. */

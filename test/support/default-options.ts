@@ -1,6 +1,6 @@
 // Options with the defaults of the configuration, for tests that start a part without a configuration file.
-import { defaultRelabelRule } from '../../src/relabel/rule.ts'
-import { defaultScrapeProtocols } from '../../src/scrape/options.ts'
+import { defaultRelabelRule } from '../../src/ingest/relabel/rule.ts'
+import { defaultScrapeProtocols } from '../../src/ingest/scrape/options.ts'
 
 export const defaultGossipOptions = {
   listenAddress: '0.0.0.0:9094',

@@ -1,5 +1,5 @@
 // A worker's program for tests: echoes, moves buffers, dies when told to.
-import type { WorkerPort } from '../../src/ports/compute.ts'
+import type { WorkerPort } from '../../src/core/ports/compute.ts'
 
 export function worker(port: WorkerPort, setup: unknown): void {
   if (setup === 'fail') throw new Error('cannot set up')

@@ -1,8 +1,8 @@
 // Inputs drawn from seeds. Each round has a seed of its own, so a failure is repeated by its number alone:
 // SEED=‹number› npx vitest run test/fuzz.
 import { it } from 'vitest'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 
 /** For how long each test draws new inputs, instead of the few rounds that every run has. */
 const seconds = Number(process.env['FUZZ'] ?? 0)

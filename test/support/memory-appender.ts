@@ -1,8 +1,8 @@
 // An appender that keeps everything in memory, for tests that look at what was stored.
-import type { Appender, AppendResult, SampleBatch, SeriesHandle } from '../../src/model/appender.ts'
-import { decodeLabels } from '../../src/model/label-bytes.ts'
-import { printSeries, type Labels } from '../../src/model/labels.ts'
-import { isStale } from '../../src/model/staleness.ts'
+import type { Appender, AppendResult, SampleBatch, SeriesHandle } from '../../src/core/model/appender.ts'
+import { decodeLabels } from '../../src/core/model/label-bytes.ts'
+import { printSeries, type Labels } from '../../src/core/model/labels.ts'
+import { isStale } from '../../src/core/model/staleness.ts'
 
 export type Stored = { series: string; timeMs: number; value: number | 'stale'; startTimeMs?: number }
 

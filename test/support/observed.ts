@@ -1,6 +1,6 @@
 // What a module tells its operator: metrics and log lines.
-import type { Logger } from '../../src/base/logger.ts'
-import type { MetricsRegistry } from '../../src/base/metrics.ts'
+import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
 
 /** The value of each series, by its name without `prefix` and its label values: `requests_total GET 200`. */
 export async function metricValues(registry: MetricsRegistry, prefix = ''): Promise<Record<string, number>> {

@@ -1,6 +1,6 @@
 // Exposition pages like those of real exporters, for tests and benches: counters,
 // gauges and classic histograms with Kubernetes-like labels.
-import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 
 const bounds = ['0.005', '0.01', '0.025', '0.05', '0.1', '0.25', '0.5', '1.0', '2.5', '5.0', '10.0', '+Inf']
 

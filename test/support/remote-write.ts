@@ -1,9 +1,9 @@
 // Encoders for remote-write requests, and an Appender that remembers: for tests and benches.
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
 import { ProtoWriter } from '../../protocols/remote/protobuf.ts'
-import type { AppendResult, Appender, SampleBatch } from '../../src/model/appender.ts'
-import { decodeLabels } from '../../src/model/label-bytes.ts'
-import { printLabels, type Labels } from '../../src/model/labels.ts'
+import type { AppendResult, Appender, SampleBatch } from '../../src/core/model/appender.ts'
+import { decodeLabels } from '../../src/core/model/label-bytes.ts'
+import { printLabels, type Labels } from '../../src/core/model/labels.ts'
 
 export type WireSample = readonly [value: number, timeMs: number]
 export type WireLabel = readonly [name: string, value: string]

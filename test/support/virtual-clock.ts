@@ -1,6 +1,6 @@
 // A clock that stands still until a test moves it. Timers run in order of time, then of making; promises settle in
 // between.
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 export class VirtualClock implements Clock {
   #nowMs: number

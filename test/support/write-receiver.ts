@@ -1,7 +1,7 @@
 // A receiver of remote writes under test, whose columns are recorded.
-import { WriteReceiver, type WriteOutcome, type WriteReceiverOptions } from '../../src/write-receiver/remote-write.ts'
-import { silentLogger } from '../../src/base/logger.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
+import { WriteReceiver, type WriteOutcome, type WriteReceiverOptions } from '../../src/ingest/receiver/remote-write.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import { RecordingAppender, type WireSeries } from './remote-write.ts'
 
 export const nowMs = 1_700_000_000_000

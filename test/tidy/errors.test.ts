@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { errorCodes } from '../../src/base/errors.ts'
+import { errorCodes } from '../../src/core/base/errors.ts'
 import { root } from './source.ts'
 
 const text = readFileSync(join(root, 'docs/errors.md'), 'utf8')
@@ -12,7 +12,7 @@ const rows = text
   .filter((line) => line.startsWith('| `'))
   .map((line) => line.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('`', '')))
 
-it('the table of docs/errors.md is that of src/base/errors.ts', () => {
+it('the table of docs/errors.md is that of src/core/base/errors.ts', () => {
   expect(rows.map(([, code, status, api]) => [code, Number(status), api])).toEqual(
     Object.entries(errorCodes).map(([code, { status, api }]) => [code, status, api]),
   )

@@ -53,20 +53,20 @@ it('what is loaded at its first use goes through onFirstUse, which forgets failu
 
 /** Code that may ignore the kind of an error, with the reason why nothing comes of it. */
 const harmless = {
-  'src/history/catalog-file.ts: disk.read(': 'a cache of what the bucket has',
-  'src/ports/node/load-built.js: existsSync(': 'only in the build, which polls',
-  'src/ports/node/load-built.js: openSync(': 'stores a cache of compiled code',
-  'src/ports/node/lock.ts: readFileSync(': 'names the holder of a lock, where the system shows it',
+  'src/storage/bucket/catalog-file.ts: disk.read(': 'a cache of what the bucket has',
+  'src/core/ports/node/load-built.js: existsSync(': 'only in the build, which polls',
+  'src/core/ports/node/load-built.js: openSync(': 'stores a cache of compiled code',
+  'src/core/ports/node/lock.ts: readFileSync(': 'names the holder of a lock, where the system shows it',
   'src/server/fallback-files.ts: readFileSync(': 'throws the error that made it look for the copy',
   'src/server/prometheus/config-files.ts: globSync(': 'the directory is listed first',
   'src/server/storage/directory-watch.ts: disk.exists(': 'the last result stays, and the check is repeated',
   'src/server/storage/node-storage.ts: globSync(': 'only for a hint in the log',
-  'src/storage/shared/shard-files.ts: disk.open(': 'estimates the memory to allocate',
-  'src/storage/worker/repair/block-damage.ts: readMeta(': 'keeps reporting the loss while the block exists',
-  'src/tsdb/head/segments/segment-pool.ts: disk.exists(': 'renames a file that is already known to be damaged',
+  'src/storage/shards/shared/shard-files.ts: disk.open(': 'estimates the memory to allocate',
+  'src/storage/shards/worker/repair/block-damage.ts: readMeta(': 'keeps reporting the loss while the block exists',
+  'src/storage/tsdb/head/segments/segment-pool.ts: disk.exists(': 'renames a file that is already known to be damaged',
 }
 
-it('only a missing file counts as absent: other errors go through src/base/file-errors.ts, or are reported', () => {
+it('only a missing file counts as absent: other errors go through src/core/base/file-errors.ts, or are reported', () => {
   const found = servers.flatMap(({ path, text }) => ignoredErrors(text).map((call) => `${path}: ${call}`))
   expect(found.sort()).toEqual(Object.keys(harmless).sort())
 })

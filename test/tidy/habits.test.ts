@@ -45,7 +45,7 @@ it('a start does not load cryptography, which takes ten milliseconds: the bundle
 
 /** Files that may be long, with the reason. */
 const long: Readonly<Record<string, string>> = {
-  'src/tsdb/head/head.ts': 'one class, whose hot paths share its private columns',
+  'src/storage/tsdb/head/head.ts': 'one class, whose hot paths share its private columns',
 }
 
 it('files are small', () => {
@@ -57,8 +57,8 @@ it('files are small', () => {
 
 /** Files that may have a long function, with the reason. */
 const longFunctions = {
-  'src/tsdb/chunks/xor.ts': 'the decoder keeps its state in local variables',
-  'src/scrape/layout-changes.ts': 'the loop over the lines of a scrape keeps its state in local variables',
+  'src/storage/tsdb/chunks/xor.ts': 'the decoder keeps its state in local variables',
+  'src/ingest/scrape/layout-changes.ts': 'the loop over the lines of a scrape keeps its state in local variables',
 }
 
 it('functions are small', () => {
@@ -76,7 +76,7 @@ it('functions are small', () => {
 })
 
 it('folders are small, except for lists of plugins', () => {
-  const plugins = ['src/discovery/mechanisms', 'src/alerting/receivers/integrations']
+  const plugins = ['src/ingest/discovery/mechanisms', 'src/alerting/alertmanager/receivers/integrations']
   const source = sourceFiles().filter(({ path }) => !path.startsWith('test/') || path.startsWith('test/support/'))
   const broken = Array.from(Map.groupBy(source, ({ path }) => posix.dirname(path))).filter(
     ([folder, files]) => files.length >= 40 && !plugins.includes(folder),

@@ -3,7 +3,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { expect, it } from 'vitest'
-import { bundledLicences } from '../../src/cli/build/licences.ts'
+import { bundledLicences } from '../../scripts/build/licences.ts'
 import { root, sourceFiles } from './source.ts'
 
 const pages = globSync(['*.md', '{docs,src,test}/**/*.md'], { cwd: root })
@@ -66,12 +66,12 @@ it('the dependencies in package.json are the packages that the program imports, 
       ([, name]) => name!,
     ),
   )
-  const styles = readFileSync(join(root, 'src/ui/design/base.css'), 'utf8')
+  const styles = readFileSync(join(root, 'src/web/ui/design/base.css'), 'utf8')
   imported.push(...Array.from(styles.matchAll(/^@import '(@[\w-]+\/[\w-]+)/gm), ([, name]) => name!))
   expect(new Set(Object.keys(dependencies!))).toEqual(new Set(imported))
   expect(new Set(rows)).toEqual(new Set(Object.keys(dependencies!)))
   expect(manifest.devDependencies).toMatchObject(dependencies)
-  // Any other kind makes a global install from git fail at random: see src/cli/build/global-install.js
+  // Any other kind makes a global install from git fail at random: see scripts/build/global-install.js
   expect(Object.keys(manifest).filter((key) => /dependencies$/i.test(key))).toEqual(['devDependencies'])
 })
 

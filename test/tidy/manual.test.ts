@@ -5,11 +5,11 @@ import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import { contentsPage } from '../../protocols/http/manual.ts'
-import { groupsOf, indexPath } from '../../src/cli/build/manual/contents.ts'
-import { collectPages, mergedPages } from '../../src/cli/build/manual/pages.ts'
-import { sectionsOf } from '../../src/cli/build/manual/write.ts'
+import { groupsOf, indexPath } from '../../scripts/build/manual/contents.ts'
+import { collectPages, mergedPages } from '../../scripts/build/manual/pages.ts'
+import { sectionsOf } from '../../scripts/build/manual/write.ts'
 import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
-import { searchOf } from '../../src/ui/pages/manual/search-index.ts'
+import { searchOf } from '../../src/web/ui/pages/manual/search-index.ts'
 import { root } from './source.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
@@ -71,7 +71,7 @@ it('the build of the image gets every file of the manual', () => {
   const paths = [...Array.from(pages.values(), ({ path }) => path), ...files]
   const outside = (patterns: readonly string[]): string[] =>
     paths.filter((path) => !patterns.some((pattern) => path.startsWith(`${pattern}/`) || matchesGlob(path, pattern)))
-  const beforeBuild = read('Dockerfile').split('RUN node src/cli/build/main.js')[0]
+  const beforeBuild = read('Dockerfile').split('RUN node scripts/build/main.js')[0]
   const copied = beforeBuild.match(/^COPY .*/gm).flatMap((line) => line.split(' ').slice(1, -1))
 
   expect(outside(read('.dockerignore').match(/(?<=^!).*/gm))).toEqual([])

@@ -1,7 +1,7 @@
 // docs/reference/ is complete, and matches the code.
 import { expect, it } from 'vitest'
 import { flagsByTopic } from '../../src/config/help/flag-help.ts'
-import { checkAnnotation } from '../../src/rules/selectors/needs.ts'
+import { checkAnnotation } from '../../src/alerting/rules/selectors/needs.ts'
 import { metricSources } from '../reference/declared-metrics.ts'
 import { servers } from '../reference/flag-pages.ts'
 import { read } from '../reference/markdown.ts'

@@ -5,19 +5,19 @@ import { sourceFiles } from './source.ts'
 const source = sourceFiles().filter(({ path }) => !path.startsWith('test/'))
 const filesWith = (pattern: RegExp, files = source): string[] =>
   files.filter(({ text }) => pattern.test(text)).map(({ path }) => path)
-const blocks = (...names: string[]): string[] => names.map((name) => `src/history/blocks/${name}.ts`)
+const blocks = (...names: string[]): string[] => names.map((name) => `src/storage/bucket/blocks/${name}.ts`)
 
 it('no other code removes objects from a bucket', () => {
   // Whatever a bucket is called there, the only other thing with a `remove` in these files is the disk
   const users = source.filter(
     ({ path, text }) =>
-      !path.startsWith('src/history/buckets/') &&
+      !path.startsWith('src/storage/bucket/clients/') &&
       (/^src\/(history|cli\/tool\/bucket)/.test(path) || /buckets\/\S+\.ts'/.test(text)),
   )
   expect(users.length).toBeGreaterThan(50)
   // marks.ts takes back marks, and patches.ts is an adapter
   expect(filesWith(/(?<!\bdisk|\bnotices\?)\.remove\b/, users)).toEqual(blocks('marks', 'patches', 'remove'))
-  expect(filesWith(/[bB]ucket\.remove\b/).filter((path) => !path.startsWith('src/history/buckets/'))).toEqual(
+  expect(filesWith(/[bB]ucket\.remove\b/).filter((path) => !path.startsWith('src/storage/bucket/clients/'))).toEqual(
     blocks('marks', 'patches', 'remove'),
   )
 })
@@ -27,5 +27,5 @@ it('no other code marks blocks for deletion', () => {
 })
 
 it('only retention expires local blocks', () => {
-  expect(filesWith(/operations\.dropBlocks/)).toEqual(['src/retention/maintenance.ts'])
+  expect(filesWith(/operations\.dropBlocks/)).toEqual(['src/storage/retention/maintenance.ts'])
 })

@@ -1,5 +1,5 @@
 // A spread into a call puts every item on the call stack, which overflows at some 100,000 items. Use `appendAll`,
-// `smallest` and `largest` of src/base, or pass the array itself.
+// `smallest` and `largest` of src/core/base, or pass the array itself.
 import { parseAst } from 'rolldown/parseAst'
 import { expect, it } from 'vitest'
 import { sourceFiles } from './source.ts'
@@ -11,7 +11,7 @@ const variadic =
 /** Calls whose number of arguments does not depend on data, each with its bound. */
 const bounded = {
   'protocols/exposition/numbers.ts: String.fromCharCode.apply': 'at most 64 bytes',
-  'src/tsdb/block/cursor.ts: String.fromCharCode.apply': 'at most 32 bytes',
+  'src/storage/tsdb/block/cursor.ts: String.fromCharCode.apply': 'at most 32 bytes',
 }
 
 /** The callees in a file that may get a list of any length as their arguments. */

@@ -1,14 +1,14 @@
-// The web application is built from the parts in src/ui/design, and no component's styles can reach another by the name
-// of a class.
+// The web application is built from the parts in src/web/ui/design, and no component's styles can reach another by the
+// name of a class.
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { root, sourceFiles } from './source.ts'
 
-const modules = sourceFiles().filter(({ path }) => path.startsWith('src/ui/'))
-const sheets = readdirSync(join(root, 'src/ui'), { recursive: true })
+const modules = sourceFiles().filter(({ path }) => path.startsWith('src/web/ui/'))
+const sheets = readdirSync(join(root, 'src/web/ui'), { recursive: true })
   .filter((name) => name.endsWith('.css'))
-  .map((name) => join('src/ui', name))
+  .map((name) => join('src/web/ui', name))
 const withoutComments = (text) => text.replace(/\/\*[^]*?\*\/|(?<=^|\s)\/\/ .*/gm, '')
 const textOf = (sheet) => withoutComments(readFileSync(join(root, sheet), 'utf8'))
 
@@ -22,8 +22,8 @@ function classesOf(sheet) {
 
 it('only the design system has global styles', () => {
   expect(sheets.filter((path) => !path.endsWith('.module.css'))).toEqual([
-    'src/ui/design/base.css',
-    'src/ui/design/tokens.css',
+    'src/web/ui/design/base.css',
+    'src/web/ui/design/tokens.css',
   ])
 })
 
@@ -37,7 +37,7 @@ it('components use exactly the classes that their sheets define', () => {
 })
 
 it('classes that are written as text are those of the design system', () => {
-  const global = classesOf('src/ui/design/base.css')
+  const global = classesOf('src/web/ui/design/base.css')
   const unknown = modules.flatMap(({ path, text }) => {
     const attributes = text.match(/\bclass=("[^"]*"|\{(?:[^{}]|\{[^{}]*\})*\})/g) ?? []
     // Texts that are compared with something are no classes
@@ -62,7 +62,7 @@ it.each([
   ['Popover in place of the attribute', /\bpopover=/],
 ])('pages use %s', (_, pattern) => {
   const found = modules.filter(
-    ({ path, text }) => !path.startsWith('src/ui/design/') && pattern.test(withoutComments(text)),
+    ({ path, text }) => !path.startsWith('src/web/ui/design/') && pattern.test(withoutComments(text)),
   )
   expect(found.map(({ path }) => path)).toEqual([])
 })

@@ -1,11 +1,11 @@
 // A server downsamples blocks after two days, but the history of the twin test is shorter. This runs its compactor's
 // jobs early.
-import { silentLogger } from '../../src/base/logger.ts'
-import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
-import { CatalogReader } from '../../src/history/catalog.ts'
-import { compactHistory } from '../../src/history/compactor.ts'
-import { nodeClock } from '../../src/ports/node/clock.ts'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { silentLogger } from '../../src/core/base/logger.ts'
+import { DirectoryBucket } from '../../src/storage/bucket/clients/directory.ts'
+import { CatalogReader } from '../../src/storage/bucket/catalog.ts'
+import { compactHistory } from '../../src/storage/bucket/compactor.ts'
+import { nodeClock } from '../../src/core/ports/node/clock.ts'
+import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 
 /** Adds points of 5 minutes for each raw block. */
 export async function downsample(directory: string): Promise<void> {

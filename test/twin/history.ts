@@ -1,7 +1,7 @@
 // The samples that the twin test sends by remote write: a day or more of targets that come and go, all drawn from a
 // seed.
-import type { Rng } from '../../src/base/rng.ts'
-import { staleNaN } from '../../src/model/staleness.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import { staleNaN } from '../../src/core/model/staleness.ts'
 import { compressed, encodeV1, withStaleMarkers, type WireSeries } from '../support/remote-write.ts'
 
 export const minute = 60_000

@@ -1,6 +1,6 @@
 // What the twin test asks both servers after each event.
-import type { Rng } from '../../src/base/rng.ts'
-import { compileMatchers } from '../../src/model/matching.ts'
+import type { Rng } from '../../src/core/base/rng.ts'
+import { compileMatchers } from '../../src/core/model/matching.ts'
 import { parseMetricSelector } from '../../src/promql/parse/parse.ts'
 import { randomQuery } from '../support/promql/cases.ts'
 import { randomHistogramQuery } from '../support/promql/histogram-cases.ts'

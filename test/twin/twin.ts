@@ -3,7 +3,7 @@
 //
 //   history   remote write ─▶ event ─▶ questions, for each event        live   reload, then: event ─▶ new generation of the targets ─▶ questions
 import { setTimeout as sleep } from 'node:timers/promises'
-import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import { until } from '../support/processes.ts'
 import { numbersDifference } from '../support/query-responses.ts'
 import type { Server } from '../support/server.ts'

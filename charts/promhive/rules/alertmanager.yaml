@@ -1,5 +1,5 @@
-# Made by src/cli/mixins/main.ts from kube-prometheus 4d719f1dea8853540b3823ab1fbe6be74a9953b3, whose authors have it under the Apache License 2.0.
-# Changed: the selectors of Promhive's own job, and what src/cli/mixins/corrections.ts says.
+# Made by scripts/mixins/main.ts from kube-prometheus 4d719f1dea8853540b3823ab1fbe6be74a9953b3, whose authors have it under the Apache License 2.0.
+# Changed: the selectors of Promhive's own job, and what scripts/mixins/corrections.ts says.
 groups:
   - name: alertmanager.rules
     rules:

@@ -14,7 +14,7 @@ import type { KeyObject } from 'node:crypto'
 import { isIP } from 'node:net'
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
-import { defaultTlsOptions, type TlsOptions } from '../../../src/model/http-options.ts'
+import { defaultTlsOptions, type TlsOptions } from '../../../src/core/model/http-options.ts'
 
 /** In PEM format. */
 export type Credentials = Readonly<{ ca: string; cert: string; key: string }>

@@ -1,8 +1,8 @@
 // Tells a node's NATS client which of the hive's own servers to connect to, and with which certificate.
 // Both change with each generation: a new set of nodes that run these servers.
-import type { Logger } from '../../../src/base/logger.ts'
-import type { TlsOptions } from '../../../src/model/http-options.ts'
-import { printAddress } from '../../../src/model/net/address.ts'
+import type { Logger } from '../../../src/core/base/logger.ts'
+import type { TlsOptions } from '../../../src/core/model/http-options.ts'
+import { printAddress } from '../../../src/core/model/net/address.ts'
 import type { Generations } from '../../generations/generations.ts'
 import type { ManagedServers } from '../options.ts'
 import { clientTls, natsCredentials } from './certificates.ts'

@@ -1,11 +1,11 @@
 // Checks and reserves the three ports of a node (cluster/generations/addresses.ts) on the real network.
 import { createServer, type Server } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
-import { errnoOf } from '../../../src/base/file-errors.ts'
-import { printAddress, type Address } from '../../../src/model/net/address.ts'
-import { openSocket } from '../../../src/ports/node/net/dial.ts'
-import { listenTcp } from '../../../src/ports/node/net/listen.ts'
+import { messageOf, PromhiveError } from '../../../src/core/base/errors.ts'
+import { errnoOf } from '../../../src/core/base/file-errors.ts'
+import { printAddress, type Address } from '../../../src/core/model/net/address.ts'
+import { openSocket } from '../../../src/core/ports/node/net/dial.ts'
+import { listenTcp } from '../../../src/core/ports/node/net/listen.ts'
 import { allAddresses } from '../../generations/addresses.ts'
 import type { LocalNetwork } from '../../generations/ports.ts'
 

@@ -2,9 +2,9 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
-import { isAbsent } from '../../../src/base/file-errors.ts'
-import { pathExists } from '../../../src/ports/node/exists.ts'
+import { messageOf, PromhiveError } from '../../../src/core/base/errors.ts'
+import { isAbsent } from '../../../src/core/base/file-errors.ts'
+import { pathExists } from '../../../src/core/ports/node/exists.ts'
 import { isOlderVersion } from '../../versions.ts'
 
 /** The version that Promhive's packages include. */

@@ -3,10 +3,10 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
-import { decodeText } from '../../../src/base/text-file.ts'
-import { makeDirectory } from '../../../src/ports/node/make-directory.ts'
-import { linkOrCopy } from '../../../src/ports/node/link.ts'
+import { messageOf, PromhiveError } from '../../../src/core/base/errors.ts'
+import { decodeText } from '../../../src/core/base/text-file.ts'
+import { makeDirectory } from '../../../src/core/ports/node/make-directory.ts'
+import { linkOrCopy } from '../../../src/core/ports/node/link.ts'
 
 const fileBytesMax = 1024
 

@@ -3,9 +3,9 @@
 //
 //   ‹data›/cluster/nats/‹generation›/   nats.conf, ca.pem, cert.pem, key.pem, jetstream/
 import { resolve } from 'node:path'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { isWildcard, printAddress, type Address } from '../../../src/model/net/address.ts'
-import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
+import { isWildcard, printAddress, type Address } from '../../../src/core/model/net/address.ts'
+import { makeDurableDirectory, type Disk } from '../../../src/core/ports/disk.ts'
 import { clientAddress, routeAddress } from '../../generations/addresses.ts'
 import type { ServerPlan } from '../../generations/ports.ts'
 import { natsCredentials } from './certificates.ts'

@@ -1,7 +1,7 @@
 // One run of nats-server as a child process, and what its log says about it.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import type { Logger } from '../../../src/base/logger.ts'
+import type { Logger } from '../../../src/core/base/logger.ts'
 import { configFile } from './server-files.ts'
 
 /**

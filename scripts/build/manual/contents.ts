@@ -1,12 +1,7 @@
 // The manual's navigation, which follows the tables in docs/README.md.
 import { posix } from 'node:path'
 import { lexer, type MarkedToken, type Tokens } from 'marked'
-import {
-  manualLink,
-  type ManualContents,
-  type ManualEntry,
-  type ManualGroup,
-} from '../../../../protocols/http/manual.ts'
+import { manualLink, type ManualContents, type ManualEntry, type ManualGroup } from '../../../protocols/http/manual.ts'
 import { plainText } from './markdown.ts'
 
 /** The served manual shows this file as its list of contents, not as a page. */

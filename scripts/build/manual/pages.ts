@@ -1,7 +1,7 @@
 // Collects the manual: the README, docs/, and all pages, images and examples that they link to.
 import { globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { contentsPage, manualLink } from '../../../../protocols/http/manual.ts'
+import { contentsPage, manualLink } from '../../../protocols/http/manual.ts'
 import { indexPath, pageNameOf } from './contents.ts'
 import { renderMarkdown, type LinkTargets, type Rendered } from './markdown.ts'
 

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { contentsPage, type ManualContents, type ManualSection } from '../../../../protocols/http/manual.ts'
+import { contentsPage, type ManualContents, type ManualSection } from '../../../protocols/http/manual.ts'
 import { manifestOf } from '../licences.ts'
 import { contentsMarkdown, groupsOf, indexPath } from './contents.ts'
 import { collectPages, mergedPages, type Collected } from './pages.ts'

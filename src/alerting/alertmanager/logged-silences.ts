@@ -1,6 +1,6 @@
 // Silences whose changes are logged, for --log.silences, in the words of Alertmanager. Each peer logs its own changes.
 // Source: alertmanager silence/silence.go logSilence.
-import type { Logger } from '../base/logger.ts'
+import type { Logger } from '../../core/base/logger.ts'
 import { silenceState, type Silence, type Silences } from './shared-state.ts'
 
 export function loggedSilences(silences: Silences, logger: Logger, nowMs: () => number): Silences {

@@ -1,6 +1,6 @@
 // Removes expired entries and rewrites the state's file, at regular intervals and at shutdown.
-import { messageOf } from '../base/errors.ts'
-import type { Timer } from '../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Timer } from '../../core/ports/clock.ts'
 import type { StateFile } from './state-file.ts'
 import type { StateMetrics } from './state-metrics.ts'
 import type { StateOptions } from './state-options.ts'

@@ -5,10 +5,14 @@
 // The wall times of an entry are converted to the monotonic clock when it arrives, so a later clock step changes
 // neither when a notification is repeated nor when the entry expires. A timestamp in the future counts as the time of
 // arrival.
-import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
-import { decodeNotification, encodeNotification, notificationKey } from '../../protocols/alertmanager/notification.ts'
-import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
-import { messageOf } from '../base/errors.ts'
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import {
+  decodeNotification,
+  encodeNotification,
+  notificationKey,
+} from '../../../protocols/alertmanager/notification.ts'
+import { msToNs, nsToMs } from '../../../protocols/alertmanager/timestamp.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import { Maintenance } from './maintenance.ts'
 import type { LoggedNotification, Notification, NotificationLog, NotifiedReceiver } from './shared-state.ts'
 import { StateFile } from './state-file.ts'

@@ -1,8 +1,8 @@
 // What the pipeline passes to a receiver, and the result that the receiver returns. The pipeline decides when to send,
 // whether to try again and what to write into the notification log; a receiver makes one attempt.
-import type { Cancellation } from '../base/cancel.ts'
-import type { Labels } from '../model/labels.ts'
-import type { Moment } from '../model/moment.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { Moment } from '../../core/model/moment.ts'
 
 /** One alert of a notification. */
 export type NotifiedAlert = Readonly<{

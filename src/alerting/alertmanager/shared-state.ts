@@ -3,12 +3,12 @@
  * silences.ts and notification-log.ts keep the first two; cluster/gossip/ shares them with the other peers. Times are
  * milliseconds since the epoch; the stores keep what peers compare to the nanosecond.
  */
-import type { Labels } from '../model/labels.ts'
-import type { Notification, NotifiedReceiver } from '../../protocols/alertmanager/notification.ts'
-import type { Silence } from '../../protocols/alertmanager/silence.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { Notification, NotifiedReceiver } from '../../../protocols/alertmanager/notification.ts'
+import type { Silence } from '../../../protocols/alertmanager/silence.ts'
 
-export type { Notification, NotifiedReceiver } from '../../protocols/alertmanager/notification.ts'
-export type { Silence } from '../../protocols/alertmanager/silence.ts'
+export type { Notification, NotifiedReceiver } from '../../../protocols/alertmanager/notification.ts'
+export type { Silence } from '../../../protocols/alertmanager/silence.ts'
 
 // Silences ------------------------------------------------------------------------------------------------------------
 

@@ -1,9 +1,9 @@
 // Finds the silences that may match an alert by its labels. Most silences require an exact value (`alertname=Down`).
 // They are indexed by it, and tested only for alerts with this label. All other silences are tested for every alert.
-import { labelValue, type Labels } from '../model/labels.ts'
-import { assert } from '../base/assert.ts'
-import { pushTo } from '../base/multi-map.ts'
-import type { CompiledMatcher } from '../model/matching.ts'
+import { labelValue, type Labels } from '../../core/model/labels.ts'
+import { assert } from '../../core/base/assert.ts'
+import { pushTo } from '../../core/base/multi-map.ts'
+import type { CompiledMatcher } from '../../core/model/matching.ts'
 import { compileAlertMatcher } from './matching/compile.ts'
 import type { Silence } from './shared-state.ts'
 

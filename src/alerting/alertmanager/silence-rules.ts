@@ -1,8 +1,8 @@
 // Alertmanager's rules for valid silences, and for changing one in place. The error messages are Alertmanager's.
-import { PromhiveError } from '../base/errors.ts'
-import { quote } from '../model/labels.ts'
-import type { Matcher } from '../model/matcher.ts'
-import { compileRegex, regexProblem } from '../model/regex.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { quote } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileRegex, regexProblem } from '../../core/model/regex.ts'
 import { silenceState, type Silence, type SilenceDraft } from './shared-state.ts'
 
 /** @throws PromhiveError BAD_REQUEST */

@@ -1,7 +1,7 @@
 // Finds the tenants to which a silence is restricted. Tenants are the values of one label: if that is `team`, a silence
 // with `team=~"a|b"` belongs to the tenants a and b.
-import type { Matcher } from '../model/matcher.ts'
-import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
 
 /**
  * Results of `listedValues`, by set of matchers and label. They are needed for each silenced alert, and a long pattern

@@ -11,25 +11,30 @@
 // 2. At `expiresAt`, one retention period later, it is hidden from readers and peers.
 // 3. At `rememberNs`, if that is later, it is forgotten. This is for silences that were ended early: a peer that
 //    returns after months may still have the older, active version, and is then sent the ended one.
-import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../protocols/alertmanager/silence.ts'
-import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
-import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import type { Numbers } from '../base/metrics.ts'
-import type { Labels } from '../model/labels.ts'
-import { randomId, type Random } from '../ports/random.ts'
+import {
+  decodeSilence,
+  encodeSilence,
+  silenceBytes,
+  type MeshSilence,
+} from '../../../protocols/alertmanager/silence.ts'
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { msToNs, nsToMs } from '../../../protocols/alertmanager/timestamp.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Numbers } from '../../core/base/metrics.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { randomId, type Random } from '../../core/ports/random.ts'
 import { Maintenance } from './maintenance.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences, type SilenceState } from './shared-state.ts'
 import { SilenceIndex } from './silence-index.ts'
 import { checkDraft, mayChangeInPlace } from './silence-rules.ts'
 import { tenantsKey } from './silence-tenants.ts'
-import { limitForTenant } from '../base/memory/tenant-reserve.ts'
+import { limitForTenant } from '../../core/base/memory/tenant-reserve.ts'
 import { StateFile } from './state-file.ts'
 import { stateMetrics, type StateMetrics } from './state-metrics.ts'
 import type { GossipedState, StateOptions } from './state-options.ts'
-import { limits } from '../base/limits.ts'
-import { memoryExcess } from '../base/memory/client-memory.ts'
-import { checkPatterns, keptPatternBytes } from '../model/matching.ts'
+import { limits } from '../../core/base/limits.ts'
+import { memoryExcess } from '../../core/base/memory/client-memory.ts'
+import { checkPatterns, keptPatternBytes } from '../../core/model/matching.ts'
 
 export type SilenceOptions = StateOptions &
   Readonly<{

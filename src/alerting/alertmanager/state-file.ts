@@ -9,10 +9,10 @@
 //
 // Alerting does not depend on the disk. After a failed write, changes are applied in memory only,
 // and a rewrite is retried until one succeeds.
-import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
-import { byteBatches } from '../base/memory/byte-batches.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Timer } from '../ports/clock.ts'
+import { splitDelimited, type Delimited } from '../../../protocols/alertmanager/delimited.ts'
+import { byteBatches } from '../../core/base/memory/byte-batches.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Timer } from '../../core/ports/clock.ts'
 import {
   directoryOf,
   makeDurableDirectory,
@@ -20,7 +20,7 @@ import {
   replaceFileAsync,
   type Disk,
   type DiskFile,
-} from '../ports/disk.ts'
+} from '../../core/ports/disk.ts'
 import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */

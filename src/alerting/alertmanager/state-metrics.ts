@@ -1,5 +1,5 @@
 // Metrics that silences and the notification log share, under Alertmanager's names.
-import type { MetricsRegistry } from '../base/metrics.ts'
+import type { MetricsRegistry } from '../../core/base/metrics.ts'
 
 const defaultBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 

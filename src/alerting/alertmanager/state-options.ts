@@ -1,7 +1,7 @@
-import type { Logger } from '../base/logger.ts'
-import type { MetricsRegistry } from '../base/metrics.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Disk } from '../ports/disk.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { MetricsRegistry } from '../../core/base/metrics.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 
 /** Options of the silences and of the notification log. */
 export type StateOptions = Readonly<{

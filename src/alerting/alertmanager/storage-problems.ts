@@ -1,6 +1,6 @@
 // Reports state files that cannot be written, in a metric and in a notice of the web application.
-import { manualTopics, type ManualTopic } from '../../protocols/http/manual-topics.ts'
-import type { MetricsRegistry } from '../base/metrics.ts'
+import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
+import type { MetricsRegistry } from '../../core/base/metrics.ts'
 
 /** Messages that the web application shows above every page. */
 export type Notices = Readonly<{

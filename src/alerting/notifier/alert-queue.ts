@@ -1,5 +1,5 @@
-import { assert } from '../base/assert.ts'
-import { labelValue } from '../model/labels.ts'
+import { assert } from '../../core/base/assert.ts'
+import { labelValue } from '../../core/model/labels.ts'
 import type { OutgoingAlert } from './alert.ts'
 
 /**

@@ -1,5 +1,5 @@
-import type { Labels } from '../model/labels.ts'
-import { labelPairs, labelValue, labelsEqual, withLabel } from '../model/labels.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { labelPairs, labelValue, labelsEqual, withLabel } from '../../core/model/labels.ts'
 import type { OutgoingAlert } from './alert.ts'
 import type { Relabel } from './options.ts'
 

@@ -1,5 +1,5 @@
-import type { AlertOrigin } from '../model/alerts/origin.ts'
-import type { Labels } from '../model/labels.ts'
+import type { AlertOrigin } from '../../core/model/alerts/origin.ts'
+import type { Labels } from '../../core/model/labels.ts'
 
 /** An alert for Alertmanagers. It never changes; relabelling makes a new object. */
 export type OutgoingAlert = Readonly<{

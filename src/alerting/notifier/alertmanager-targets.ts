@@ -1,7 +1,7 @@
-import { appendAll } from '../base/append-all.ts'
-import type { Labels } from '../model/labels.ts'
-import { labelPairs, labelValue, labelsFrom } from '../model/labels.ts'
-import type { TargetGroup } from '../model/target-group.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { labelPairs, labelValue, labelsFrom } from '../../core/model/labels.ts'
+import type { TargetGroup } from '../../core/model/target-group.ts'
 import type { AlertmanagerOptions, Relabel } from './options.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '../base/metrics.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '../../core/base/metrics.ts'
 
 /** Metrics of the notifier, with Prometheus' names. Source: prometheus notifier/metric.go. */
 export class NotifierMetrics {

@@ -1,9 +1,9 @@
-import type { HttpClientOptions, SigV4Options } from '../model/http-options.ts'
-import type { Labels } from '../model/labels.ts'
+import type { HttpClientOptions, SigV4Options } from '../../core/model/http-options.ts'
+import type { Labels } from '../../core/model/labels.ts'
 
 /**
- * The `alerting:` section of a checked configuration. `R` is a relabel_config of src/relabel, which this folder does
- * not import; the notifier gets a function that compiles a list of them.
+ * The `alerting:` section of a checked configuration. `R` is a relabel_config of src/ingest/relabel, which this folder
+ * does not import; the notifier gets a function that compiles a list of them.
  */
 
 /** Compiled relabelling. Returns null to drop the labels. */

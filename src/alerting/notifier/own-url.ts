@@ -1,6 +1,6 @@
 // Recognizes the embedded Alertmanager in `alerting`, where a configuration that was written for Prometheus still names
 // its address.
-import { isWildcard, parseAddress, splitHostPort } from '../model/net/address.ts'
+import { isWildcard, parseAddress, splitHostPort } from '../../core/model/net/address.ts'
 
 /**
  * Whether a URL certainly leads to one of the listeners. Names are not looked up: a URL that is not recognized only

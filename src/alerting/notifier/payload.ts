@@ -1,4 +1,4 @@
-import { utf8Bytes } from '../base/bytes.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
 import { calendarOf } from '../template/time.ts'
 import type { OutgoingAlert } from './alert.ts'
 

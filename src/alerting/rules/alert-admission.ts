@@ -1,7 +1,7 @@
 // Decides which new alerts of one evaluation fit into their rule's memory. Tenants may share a rule, so the first
 // alerts of each tenant have a reserve. The reserve comes on top of the rule's room, because the room shrinks while the
 // alerts of a storm stay.
-import type { Labels } from '../model/labels.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import type { AlertAccount } from './alert-memory.ts'
 
 /** Shares of the rule's room. */

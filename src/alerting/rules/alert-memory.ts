@@ -1,8 +1,8 @@
 // Divides the memory for alerts among the rules of one node. A tenant may take half of what the others leave, and a
 // rule half of what is left of that, so there is always room for the next rule. Equal shares would be tiny, because
 // most rules have no alerts.
-import { alertLimits } from '../base/limits.ts'
-import { labelValue, type Labels } from '../model/labels.ts'
+import { alertLimits } from '../../core/base/limits.ts'
+import { labelValue, type Labels } from '../../core/model/labels.ts'
 
 /** An annotation exists twice while it is expanded again or waits to be sent. */
 export const bytesPerCharacter = 2

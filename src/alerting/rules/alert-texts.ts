@@ -1,6 +1,6 @@
 // Expands the labels and annotations of one rule's alerts, for one evaluation.
-import { PromhiveError } from '../base/errors.ts'
-import { alertLimits } from '../base/limits.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { alertLimits } from '../../core/base/limits.ts'
 import {
   alertTemplateData,
   isPlain,

@@ -1,11 +1,11 @@
 // Finds the rules of a group that may read what an earlier rule of the group writes. In doubt, a rule counts as
 // dependent.
-import { metricNameLabel } from '../model/labels.ts'
-import { equals, type Matcher } from '../model/matcher.ts'
-import { compileMatchers } from '../model/matching.ts'
-import type { Expr } from '../promql/ast.ts'
-import { nativeMatchers } from '../promql/native-as-classic.ts'
-import { nodesOf } from '../promql/walk.ts'
+import { metricNameLabel } from '../../core/model/labels.ts'
+import { equals, type Matcher } from '../../core/model/matcher.ts'
+import { compileMatchers } from '../../core/model/matching.ts'
+import type { Expr } from '../../promql/ast.ts'
+import { nativeMatchers } from '../../promql/native-as-classic.ts'
+import { nodesOf } from '../../promql/walk.ts'
 import { selectorsOf } from './expression.ts'
 
 export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; expr: Expr }>

@@ -3,12 +3,12 @@
 // A slot is the scheduled time of an evaluation. A record is a rule's stored state: its alerts, and hashes of its
 // series. A downtime is a period in which no node scraped, and a warm-up is the period after it, in which queries still
 // lack recent samples. See docs/internals/rules.md.
-import type { Alert, Period, RecordEntry } from '../../protocols/bus/rule-records.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Tracer } from '../base/span.ts'
-import type { StoredAlert } from '../model/alerts/origin.ts'
-import type { Appender } from '../model/appender.ts'
-import type { PromqlFeatures } from '../promql/ast.ts'
+import type { Alert, Period, RecordEntry } from '../../../protocols/bus/rule-records.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Tracer } from '../../core/base/span.ts'
+import type { StoredAlert } from '../../core/model/alerts/origin.ts'
+import type { Appender } from '../../core/model/appender.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
 import type { AlertMemory } from './alert-memory.ts'

@@ -1,8 +1,8 @@
-import { PromhiveError } from '../base/errors.ts'
-import type { Expr, PromqlFeatures, VectorSelector } from '../promql/ast.ts'
-import { parseExpr, printProblem } from '../promql/parse/parse.ts'
-import { printExpr } from '../promql/print.ts'
-import { nodesOf } from '../promql/walk.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Expr, PromqlFeatures, VectorSelector } from '../../promql/ast.ts'
+import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
+import { printExpr } from '../../promql/print.ts'
+import { nodesOf } from '../../promql/walk.ts'
 
 /** A rule's expression: its syntax tree, and the text that is sent as a query and shown to users. */
 export type Expression = Readonly<{ expr: Expr; text: string }>

@@ -4,9 +4,9 @@
 // A slot is the scheduled time of an evaluation. A record is a rule's stored state (group-records.ts). An alert is
 // unknown if a result can neither confirm nor end it, and then keeps its state. A heartbeat is a rule that reads no
 // series, such as `vector(1)`, and shows that alerting works. The environment has `isMoving` only in a hive.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { pathOf } from '../base/url-path.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { pathOf } from '../../core/base/url-path.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { clockSetMs, type GroupRecords } from './group-records.ts'

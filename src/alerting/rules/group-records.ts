@@ -7,7 +7,12 @@
 // Of a rule's fields, `written` has the series that it writes now, `left` the hashes of series from a loaded record
 // that may need staleness markers, and `lackedMs` the last slot in which it lacked samples. After a recording rule
 // has failed, `incompleteUntilMs` is the time until which queries miss its samples; otherwise it is 0.
-import { unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
+import {
+  unpackRecord,
+  type RecordEntry,
+  type RuleAddress,
+  type RuleRecord,
+} from '../../../protocols/bus/rule-records.ts'
 import { shifted, type Alert } from './alerting-rule.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
 import type { RuleGroup } from './options.ts'
@@ -146,7 +151,10 @@ export class GroupRecords {
     this.#recordIncidents(rule)
   }
 
-  /** Reports the rule's alerts to the history of incidents (src/incidents/), which is separate from the records. */
+  /**
+   * Reports the rule's alerts to the history of incidents (src/analysis/incidents/), which is separate from the
+   * records.
+   */
   #recordIncidents(rule: Rule): void {
     const { alerting, query: expr } = rule
     const record = this.#saved.get(rule)?.entry

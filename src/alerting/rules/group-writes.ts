@@ -2,8 +2,8 @@
 // records and a sync.
 //
 // If a lone node's disk is so slow that waiting for syncs would skip evaluations, the group goes on without them, and
-// its queries take the unsynced samples along (src/query/unsynced-queryable.ts). A hive needs none of this, because it
-// spools records and repeats missed slots.
+// its queries take the unsynced samples along (src/storage/query/unsynced-queryable.ts). A hive needs none of this,
+// because it spools records and repeats missed slots.
 import type { Rule } from './rule-state.ts'
 
 export type After = (delayMs: number, task: () => void) => Readonly<{ cancel(): void }>

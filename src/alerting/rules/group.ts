@@ -9,11 +9,11 @@
 //
 // A failed rule is broken (`isBroken`), unless the only cause is that samples are unavailable. rule-state.ts documents
 // the other fields of a rule.
-import { appendAll } from '../base/append-all.ts'
-import { PromhiveError, messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Span } from '../base/span.ts'
-import { finishSteps } from '../base/steps.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { PromhiveError, messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Span } from '../../core/base/span.ts'
+import { finishSteps } from '../../core/base/steps.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -24,7 +24,7 @@ import { afterMissingSample, incompleteInput, type IncompleteInput } from './rec
 import { recordSamples } from './recording-rule.ts'
 import { limitProblems, openRules, statusOf, type Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
-import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
 import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'

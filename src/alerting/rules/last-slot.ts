@@ -1,7 +1,7 @@
 // Finds the slot up to which a group's recording rules have written their samples, so that a new owner evaluates only
 // the later ones.
-import { PromhiveError } from '../base/errors.ts'
-import { isStaleAt } from '../model/staleness.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
 import { writtenMatchers } from './left-series.ts'
 import type { SelectLastFunction } from './querying.ts'
 import type { Rule } from './rule-state.ts'

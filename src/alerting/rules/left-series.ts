@@ -1,10 +1,10 @@
 // Ends the series that a rule's record lists and its result lacks. They vanished while the rule was moving or its
 // server was down, and queries would otherwise show them for five more minutes.
-import type { Appender } from '../model/appender.ts'
-import { metricNameLabel } from '../model/labels.ts'
-import { equals, type Matcher } from '../model/matcher.ts'
-import { metadataLabels } from '../model/metadata.ts'
-import { isStaleAt } from '../model/staleness.ts'
+import type { Appender } from '../../core/model/appender.ts'
+import { metricNameLabel } from '../../core/model/labels.ts'
+import { equals, type Matcher } from '../../core/model/matcher.ts'
+import { metadataLabels } from '../../core/model/metadata.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
 import { resolvedRetentionMs } from './alerting-rule.ts'
 import type { SelectLastFunction } from './querying.ts'
 import { hashOf } from './records.ts'

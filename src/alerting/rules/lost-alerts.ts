@@ -3,8 +3,8 @@
 // During a partition, both sides may evaluate a rule, and only one of their records remains afterwards. An alert that
 // has fired only on the other side would then have no rule to resolve it, and would stay open at the pager until it
 // expires.
-import type { RuleRecord } from '../../protocols/bus/rule-records.ts'
-import { labelsKey } from '../model/labels.ts'
+import type { RuleRecord } from '../../../protocols/bus/rule-records.ts'
+import { labelsKey } from '../../core/model/labels.ts'
 import { supersedes } from './alerting-rule.ts'
 
 /** The winning record with the firing alerts of the losing one; null if it lacks none of them. */

@@ -1,11 +1,11 @@
 // Builds the first record of an alerting rule from what Prometheus or a release up to 0.4 has left: the series
 // ALERTS_FOR_STATE, and the alerts that the embedded Alertmanager of 0.4 has stored. Source of the series' meaning:
 // prometheus rules/group.go RestoreForState.
-import type { Alert, RuleRecord } from '../../protocols/bus/rule-records.ts'
-import type { StoredAlert } from '../model/alerts/origin.ts'
-import { labelsKey, withoutLabels } from '../model/labels.ts'
-import { metadataLabels } from '../model/metadata.ts'
-import { isStaleAt } from '../model/staleness.ts'
+import type { Alert, RuleRecord } from '../../../protocols/bus/rule-records.ts'
+import type { StoredAlert } from '../../core/model/alerts/origin.ts'
+import { labelsKey, withoutLabels } from '../../core/model/labels.ts'
+import { metadataLabels } from '../../core/model/metadata.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
 import { pendingAlert, seriesOf, type AlertEvaluation } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { writtenMatchers } from './left-series.ts'

@@ -1,6 +1,6 @@
-import type { Metadata } from '../model/metadata.ts'
-import type { Labels } from '../model/labels.ts'
-import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import type { Metadata } from '../../core/model/metadata.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 
 /**
  * Rule groups as the configuration provides them: validated and frozen, without files or clocks.

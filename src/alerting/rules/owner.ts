@@ -1,6 +1,7 @@
-// Restricts what a rule group with an owner reads, also in templates. src/query/scoped-queryable.ts applies the scope.
-import { labelPairs, type Labels } from '../model/labels.ts'
-import { equals } from '../model/matcher.ts'
+// Restricts what a rule group with an owner reads, also in templates. src/storage/query/scoped-queryable.ts applies the
+// scope.
+import { labelPairs, type Labels } from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from './querying.ts'
 
 type Reads = Readonly<{

@@ -1,7 +1,7 @@
 // Decides which results of an expression are reliable while some samples cannot be read.
 // Each series is either complete or missing as a whole. With missing series, sums are too small, and `absent` reports
 // series that exist.
-import type { Aggregate, Binary, Expr } from '../promql/ast.ts'
+import type { Aggregate, Binary, Expr } from '../../promql/ast.ts'
 
 /**
  * How reliable the elements in the result of an expression are:

@@ -1,7 +1,7 @@
-import type { Span } from '../base/span.ts'
-import type { Histogram } from '../model/histogram.ts'
-import type { Labels } from '../model/labels.ts'
-import type { Matcher } from '../model/matcher.ts'
+import type { Span } from '../../core/base/span.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import type { TimedSamples } from './samples.ts'
 
 /** How rules reach the storage: by injected functions. */

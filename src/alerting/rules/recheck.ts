@@ -10,12 +10,12 @@
 //
 // This works on the records of rules (records.ts), because most groups leave the node as soon as it is back. Those that
 // stay load the corrected record like one from another node.
-import { unpackRecord, type Alert, type RuleAddress } from '../../protocols/bus/rule-records.ts'
-import type { Cancellation } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { finishSteps } from '../base/steps.ts'
-import { pathOf } from '../base/url-path.ts'
-import { labelsKey } from '../model/labels.ts'
+import { unpackRecord, type Alert, type RuleAddress } from '../../../protocols/bus/rule-records.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import { pathOf } from '../../core/base/url-path.ts'
+import { labelsKey } from '../../core/model/labels.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
 import { originOf } from './group-alerts.ts'
 import { isOutdated } from './group-records.ts'

@@ -4,10 +4,10 @@
 // not. So the rule's record (its stored state, which all nodes have) says until when its series are incomplete. Until
 // then, the rules that read these series resolve no alerts. New alerts begin as always, because another part of the
 // expression may show a real outage.
-import type { RecordEntry } from '../../protocols/bus/rule-records.ts'
-import { labelsEqual, labelValue, metricNameLabel, type Labels } from '../model/labels.ts'
-import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
-import type { PromqlFeatures } from '../promql/ast.ts'
+import type { RecordEntry } from '../../../protocols/bus/rule-records.ts'
+import { labelsEqual, labelValue, metricNameLabel, type Labels } from '../../core/model/labels.ts'
+import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
 import { readExpression, selectorsOf } from './expression.ts'
 import type { RuleGroup } from './options.ts'
 import { identityOf, parseIdentity } from './records.ts'

@@ -1,11 +1,17 @@
 // Metadata of the series that a recording rule writes: the rule's `metadata`, and with
 // --enable-feature=auto-recording-metadata also what follows from its expression and samples. Source: prometheus
 // rules/recording.go.
-import { counterReset, type Histogram } from '../model/histogram.ts'
-import { labelValue, metricName, type Labels } from '../model/labels.ts'
-import { isMetricType, metricTypeLabel, metricUnitLabel, type Metadata, type MetricType } from '../model/metadata.ts'
-import type { Expr } from '../promql/ast.ts'
-import { valueType } from '../promql/check.ts'
+import { counterReset, type Histogram } from '../../core/model/histogram.ts'
+import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
+import {
+  isMetricType,
+  metricTypeLabel,
+  metricUnitLabel,
+  type Metadata,
+  type MetricType,
+} from '../../core/model/metadata.ts'
+import type { Expr } from '../../promql/ast.ts'
+import { valueType } from '../../promql/check.ts'
 
 const noMetadata: Metadata = { type: 'unknown', unit: '', help: '' }
 

@@ -1,13 +1,13 @@
-import { PromhiveError } from '../base/errors.ts'
-import type { Histogram } from '../model/histogram.ts'
-import type { Labels } from '../model/labels.ts'
-import { labelsKey, metricNameLabel } from '../model/labels.ts'
-import { metricTypeLabel, metricUnitLabel, type Metadata } from '../model/metadata.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { labelsKey, metricNameLabel } from '../../core/model/labels.ts'
+import { metricTypeLabel, metricUnitLabel, type Metadata } from '../../core/model/metadata.ts'
 import type { RulePairs } from './options.ts'
 import type { QueryVector } from './querying.ts'
 import { plainMetadata, recordedMetadata, type MetadataRule } from './recorded-metadata.ts'
 import type { RuleSamples } from './samples.ts'
-import { mergePairs, overrideLabels } from '../model/label-changes.ts'
+import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
 
 /**
  * A query's result as the samples of a recording rule: the rule's name and labels set, everything else kept.

@@ -16,11 +16,11 @@ import {
   type RecordEntry,
   type RuleAddress,
   type RuleRecord,
-} from '../../protocols/bus/rule-records.ts'
-import { labelsHash } from '../base/xxhash64.ts'
-import { finishSteps, type Steps } from '../base/steps.ts'
-import { mergePairs } from '../model/label-changes.ts'
-import type { Labels } from '../model/labels.ts'
+} from '../../../protocols/bus/rule-records.ts'
+import { labelsHash } from '../../core/base/xxhash64.ts'
+import { finishSteps, type Steps } from '../../core/base/steps.ts'
+import { mergePairs } from '../../core/model/label-changes.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import { withLostAlerts } from './lost-alerts.ts'
 import type { RuleGroup, RuleOptions } from './options.ts'
 

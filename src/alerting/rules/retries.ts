@@ -1,7 +1,7 @@
 // Repeats the query of a rule whose problem usually ends within seconds. The rule is then evaluated late, but at its
 // original timestamp. A problem that lasts delays its group only once, so that the later alerts of the group keep
 // working.
-import { PromhiveError, queryFailureOf } from '../base/errors.ts'
+import { PromhiveError, queryFailureOf } from '../../core/base/errors.ts'
 import type { QueryFunction } from './querying.ts'
 
 type Clock = Readonly<{ sleep(delayMs: number): Promise<void>; monotonicMs(): number }>

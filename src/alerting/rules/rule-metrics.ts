@@ -1,4 +1,4 @@
-import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '../base/metrics.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '../../core/base/metrics.ts'
 
 /**
  * Metrics of rules, with Prometheus' names. Those of a group have the label `rule_group="file;name"`.

@@ -1,5 +1,5 @@
-import type { Histogram } from '../model/histogram.ts'
-import type { Labels } from '../model/labels.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import type { Labels } from '../../core/model/labels.ts'
 
 /**
  * The samples that a rule writes for one time, in columns. Sample i is `histograms[i]` where that is not null, else

@@ -1,4 +1,4 @@
-import { labelsHash } from '../base/xxhash64.ts'
+import { labelsHash } from '../../core/base/xxhash64.ts'
 
 /**
  * When a group is evaluated: at `phase + k * interval` since the epoch, the phase being a hash of file and name, so

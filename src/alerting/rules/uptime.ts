@@ -6,7 +6,7 @@
 // scrapes are refused as duplicates.
 //
 // Nodes merge their periods of uptime by union, so the hive has a downtime only while no node works.
-import type { Period, UptimeEntry } from '../../protocols/bus/rule-records.ts'
+import type { Period, UptimeEntry } from '../../../protocols/bus/rule-records.ts'
 
 /** `startMs` is −Infinity before the first start, and `endMs` is Infinity until scraping has begun. */
 export type Downtime = Readonly<{ startMs: number; endMs: number }>

@@ -7,7 +7,7 @@
 // A warm-up lasts two scrape intervals and a margin, whatever the rule's expression is. An expression tells neither
 // which jobs it reads nor whether an outage is real, and a cautious guess would hide real outages for as long as the
 // rule's range.
-import { largest, smallest } from '../base/extremes.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
 import type { Downtime, Uptime } from './uptime.ts'
 
 /** A downtime and the warm-up after it. `untilMs` is Infinity until scraping has resumed. */

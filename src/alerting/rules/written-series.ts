@@ -4,11 +4,11 @@ import {
   type Appender,
   type HistogramSample,
   type SeriesHandle,
-} from '../model/appender.ts'
-import { checkHistogram } from '../model/histogram-check.ts'
-import type { Labels } from '../model/labels.ts'
-import { labelsKey } from '../model/labels.ts'
-import { staleNaN } from '../model/staleness.ts'
+} from '../../core/model/appender.ts'
+import { checkHistogram } from '../../core/model/histogram-check.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { labelsKey } from '../../core/model/labels.ts'
+import { staleNaN } from '../../core/model/staleness.ts'
 import { hashOf } from './records.ts'
 import type { RuleSamples, TimedSamples } from './samples.ts'
 

@@ -1,5 +1,5 @@
-import { utf8Length } from '../base/bytes.ts'
-import { quote } from '../model/labels.ts'
+import { utf8Length } from '../../core/base/bytes.ts'
+import { quote } from '../../core/model/labels.ts'
 
 /**
  * The syntax tree of a Go text/template. `from` is the UTF-16 offset of a node in the source; Go's messages count from

@@ -1,5 +1,5 @@
-import { escapeQuery } from '../base/escapes.ts'
-import { compareText, quote } from '../model/labels.ts'
+import { escapeQuery } from '../../core/base/escapes.ts'
+import { compareText, quote } from '../../core/model/labels.ts'
 import { escapeHtml, escapeJs, textOfArguments } from './escape-text.ts'
 import { printValue, sprint, sprintf, sprintln } from './print.ts'
 import type { TemplateFunction } from './value.ts'

@@ -1,4 +1,4 @@
-import { escapeQuery } from '../base/escapes.ts'
+import { escapeQuery } from '../../core/base/escapes.ts'
 import type { ParsedTemplate, Template } from './expand.ts'
 import { parseTemplate } from './expand.ts'
 import type { TemplateEnv } from './functions.ts'

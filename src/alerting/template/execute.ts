@@ -1,4 +1,4 @@
-import { quote } from '../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 import type {
   Command,
   List,

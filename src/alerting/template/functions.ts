@@ -1,9 +1,9 @@
 // The functions of alert templates and consoles. Source: prometheus template/template.go.
-import { messageOf } from '../base/errors.ts'
-import { escapeQuery } from '../base/escapes.ts'
-import { parseSignedDuration } from '../model/duration.ts'
-import { compareText } from '../model/labels.ts'
-import { compileRegex } from '../model/regex.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { escapeQuery } from '../../core/base/escapes.ts'
+import { parseSignedDuration } from '../../core/model/duration.ts'
+import { compareText } from '../../core/model/labels.ts'
+import { compileRegex } from '../../core/model/regex.ts'
 import {
   humanize,
   humanize1024,

@@ -1,5 +1,5 @@
-import { utf8Bytes } from '../base/bytes.ts'
-import { unicodeEscape } from '../base/escapes.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { unicodeEscape } from '../../core/base/escapes.ts'
 import { escapeHtml, textOfArguments } from './escape-text.ts'
 import { contextAfter, attrContent, decodeCss, textContext } from './html-context.ts'
 import { goJson } from './json.ts'

@@ -1,4 +1,4 @@
-import { quote } from '../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 import type { List, Pipe, Statement, TemplateBody } from './ast.ts'
 import { lineOf, locate, printNode } from './ast.ts'
 import type { Template } from './expand.ts'

@@ -1,4 +1,4 @@
-import { goFloatProblem, parseGoFloat } from '../model/number-text.ts'
+import { goFloatProblem, parseGoFloat } from '../../core/model/number-text.ts'
 import { formatFloat } from './float-text.ts'
 import { printTime } from './time.ts'
 import { DurationValue, FunctionError, TimeValue, typeName } from './value.ts'

@@ -1,5 +1,5 @@
-import { escapeJson } from '../base/escapes.ts'
-import { formatSampleValue } from '../model/number-text.ts'
+import { escapeJson } from '../../core/base/escapes.ts'
+import { formatSampleValue } from '../../core/model/number-text.ts'
 import { printValue, sortedKeys } from './print.ts'
 import { printRfc3339 } from './time.ts'
 import {

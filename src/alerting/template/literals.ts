@@ -1,4 +1,4 @@
-import { parseGoFloat } from '../model/number-text.ts'
+import { parseGoFloat } from '../../core/model/number-text.ts'
 import type { NumberConstant } from './ast.ts'
 
 /** Decodes literals of Go: strings, characters and numbers. */

@@ -1,6 +1,6 @@
-import { daysInMonth, daysOf } from '../base/calendar.ts'
-import { utc } from '../base/time-zone.ts'
-import { quote } from '../model/labels.ts'
+import { daysInMonth, daysOf } from '../../core/base/calendar.ts'
+import { utc } from '../../core/base/time-zone.ts'
+import { quote } from '../../core/model/labels.ts'
 import { layoutWord, months, weekdays } from './time.ts'
 import { FunctionError, TimeValue } from './value.ts'
 

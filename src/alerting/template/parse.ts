@@ -1,5 +1,5 @@
-import { utf8Length } from '../base/bytes.ts'
-import { quote } from '../model/labels.ts'
+import { utf8Length } from '../../core/base/bytes.ts'
+import { quote } from '../../core/model/labels.ts'
 import type {
   Command,
   List,

@@ -1,4 +1,4 @@
-import { compareText, quote } from '../model/labels.ts'
+import { compareText, quote } from '../../core/model/labels.ts'
 import { formatFloat } from './float-text.ts'
 import { printDuration, printGoTime, printTime } from './time.ts'
 import type { Methods } from './value.ts'

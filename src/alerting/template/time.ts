@@ -1,7 +1,7 @@
-import { calendarDay, daysOf } from '../base/calendar.ts'
-import { localZone, utc } from '../base/time-zone.ts'
-import type { TimeZone } from '../base/time-zone.ts'
-import { quote } from '../model/labels.ts'
+import { calendarDay, daysOf } from '../../core/base/calendar.ts'
+import { localZone, utc } from '../../core/base/time-zone.ts'
+import type { TimeZone } from '../../core/base/time-zone.ts'
+import { quote } from '../../core/model/labels.ts'
 import type { Methods } from './value.ts'
 import { BytesValue, DurationValue, FunctionError, LocationValue, NamedInteger, TimeValue } from './value.ts'
 

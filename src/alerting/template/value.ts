@@ -1,6 +1,6 @@
-import { utf8Bytes, utf8Length } from '../base/bytes.ts'
-import { utc } from '../base/time-zone.ts'
-import type { TimeZone } from '../base/time-zone.ts'
+import { utf8Bytes, utf8Length } from '../../core/base/bytes.ts'
+import { utc } from '../../core/base/time-zone.ts'
+import type { TimeZone } from '../../core/base/time-zone.ts'
 
 /**
  * The values in templates, which stand for values of Go:

@@ -1,10 +1,10 @@
 // The time and the memory that one backtest may use. It runs on the main thread of a server, so it also has to pause
 // for other work.
-import type { Cancellation } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { backtestLimits } from '../base/limits.ts'
-import { printDuration } from '../model/duration.ts'
-import { nextTurn } from '../ports/node/turn.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { backtestLimits } from '../../core/base/limits.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { nextTurn } from '../../core/ports/node/turn.ts'
 
 const sliceMs = 5
 /** Work that cannot pause, such as the templates of one evaluation, is given up after this time. */

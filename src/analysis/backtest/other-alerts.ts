@@ -1,9 +1,9 @@
 // The alerts of other rules also decide about the notifications of a backtest: they share groups with its alerts, or
 // inhibit them. What they sent is reconstructed from the stored series ALERTS.
-import { matchesAll } from '../alerting/matching/matchers.ts'
-import { backtestLimits } from '../base/limits.ts'
-import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
-import { resolvedRetentionMs } from '../rules/alerting-rule.ts'
+import { matchesAll } from '../../alerting/alertmanager/matching/matchers.ts'
+import { backtestLimits } from '../../core/base/limits.ts'
+import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { resolvedRetentionMs } from '../../alerting/rules/alerting-rule.ts'
 import type { Allowance } from './allowance.ts'
 import { configsFor, type Routing } from './notification-replay.ts'
 import type { Posting } from './rule-replay.ts'

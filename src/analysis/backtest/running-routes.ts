@@ -1,9 +1,9 @@
 // Reads the routes of a running Alertmanager. Only they are parsed, so the rest of its configuration may be of any
 // version.
-import { routingOutline } from '../alerting/routing/outline.ts'
-import { decodeJsonText } from '../base/text-file.ts'
-import { parseAlertmanagerConfig } from '../config/alertmanager/alertmanager-config.ts'
-import type { HttpClient, HttpRequest } from '../ports/http.ts'
+import { routingOutline } from '../../alerting/alertmanager/routing/outline.ts'
+import { decodeJsonText } from '../../core/base/text-file.ts'
+import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import type { HttpClient, HttpRequest } from '../../core/ports/http.ts'
 import type { Routing } from './notification-replay.ts'
 
 const statusBytesMax = 16 << 20

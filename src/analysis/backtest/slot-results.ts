@@ -1,13 +1,13 @@
 // The result of a rule's expression at each of its evaluation times. An instant query for each would take minutes for a
 // month, so range queries fetch many of them at once. A range query fails if any of its steps does: it is then divided
 // until the failing steps are known.
-import { backtestLimits } from '../base/limits.ts'
-import type { Labels } from '../model/labels.ts'
-import type { Expr } from '../promql/ast.ts'
-import { traitsOf } from '../promql/functions/signatures.ts'
-import { nodesOf } from '../promql/walk.ts'
-import type { Expression } from '../rules/expression.ts'
-import type { QueryVector } from '../rules/querying.ts'
+import { backtestLimits } from '../../core/base/limits.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { Expr } from '../../promql/ast.ts'
+import { traitsOf } from '../../promql/functions/signatures.ts'
+import { nodesOf } from '../../promql/walk.ts'
+import type { Expression } from '../../alerting/rules/expression.ts'
+import type { QueryVector } from '../../alerting/rules/querying.ts'
 import { BacktestRefusal } from './allowance.ts'
 import { evaluationFailure, instantAt, type Grid, type Series, type Source } from './source.ts'
 

@@ -1,8 +1,8 @@
 // How a backtest reads samples: through queries, so that it works alike inside a server and against any Prometheus API.
-import type { QueryDiagnosis } from '../../protocols/http/diagnosis.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { labelsFromObject, type Labels } from '../model/labels.ts'
-import { parseGoFloat } from '../model/number-text.ts'
+import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { labelsFromObject, type Labels } from '../../core/model/labels.ts'
+import { parseGoFloat } from '../../core/model/number-text.ts'
 import { BacktestRefusal } from './allowance.ts'
 
 /** The times of a query's steps. `stepMs` is 0 for an instant query. */

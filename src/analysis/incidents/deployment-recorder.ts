@@ -6,12 +6,12 @@
 //
 // An incident is the record of one alert from its start to its end. A deployment is a change of a target's version.
 // "Around" an incident are its first hour with some time before it, and some time before and after its end.
-import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
-import { isRelated, isSameEvent, rangesAround } from '../../protocols/http/target-events.ts'
-import { messageOf } from '../base/errors.ts'
-import { takeSlices } from '../base/slices.ts'
-import type { Steps } from '../base/steps.ts'
-import { labelsToObject, labelValue, type Labels } from '../model/labels.ts'
+import type { RecordedDeployment } from '../../../protocols/bus/incident-records.ts'
+import { isRelated, isSameEvent, rangesAround } from '../../../protocols/http/target-events.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { takeSlices } from '../../core/base/slices.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { labelsToObject, labelValue, type Labels } from '../../core/model/labels.ts'
 import { amend } from './facts.ts'
 import { findDeployments, type DeploymentSource } from './find-deployments.ts'
 import { labelsOf, type IndexEntry } from './incident-index.ts'

@@ -6,8 +6,8 @@
 //
 // A bucket here is a subset of the incidents, chosen by the hash of their labels. A digest has the sum of the checksums
 // in each bucket. A frame is one encoded message: an incident, a digest, a pull, or the bounds of what a store keeps.
-import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
-import { nodeOf } from '../../protocols/bus/cluster-table.ts'
+import { HivePeer, type GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import {
   checksumOf,
   decodeFrame,
@@ -15,15 +15,15 @@ import {
   framesIn,
   type IncidentDigest,
   type IncidentPull,
-} from '../../protocols/bus/incident-records.ts'
-import { recordFormats } from '../../protocols/bus/older-members.ts'
-import type { GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
-import type { GossipedState } from '../alerting/state-options.ts'
-import { messageOf } from '../base/errors.ts'
-import { takeSlices } from '../base/slices.ts'
-import type { Steps } from '../base/steps.ts'
+} from '../../../protocols/bus/incident-records.ts'
+import { recordFormats } from '../../../protocols/bus/older-members.ts'
+import type { GossipRequest, GossipResponse } from '../../../protocols/bus/peer-message.ts'
+import type { GossipedState } from '../../alerting/alertmanager/state-options.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { takeSlices } from '../../core/base/slices.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import type { IncidentStore } from './store.ts'
-import type { NodeId } from '../model/ids.ts'
+import type { NodeId } from '../../core/model/ids.ts'
 
 const pullKey = 'pull'
 /** The name of a peer says whether its node has an embedded Alertmanager. */

@@ -1,6 +1,6 @@
 // Changes of a known incident, which rules and the Alertmanager both make.
-import type { IncidentEnd, IncidentRecord, IncidentStatus } from '../../protocols/bus/incident-records.ts'
-import type { Labels } from '../model/labels.ts'
+import type { IncidentEnd, IncidentRecord, IncidentStatus } from '../../../protocols/bus/incident-records.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import type { IndexEntry } from './incident-index.ts'
 import { hashOfTexts } from './incident.ts'
 import type { IncidentStore } from './store.ts'

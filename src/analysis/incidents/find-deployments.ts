@@ -1,7 +1,7 @@
 // Finds the deployments in a time range, for the record of incidents. A deployment is a change of the `version` label
 // in a target's build metric. The index says which jobs had several versions, so usually no samples are read.
-import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
-import { startMetric, targetEvents, versionMetrics, type RawSeries } from '../../protocols/http/target-events.ts'
+import type { RecordedDeployment } from '../../../protocols/bus/incident-records.ts'
+import { startMetric, targetEvents, versionMetrics, type RawSeries } from '../../../protocols/http/target-events.ts'
 import {
   compareLabels,
   labelPairs,
@@ -12,10 +12,10 @@ import {
   metricName,
   metricNameLabel,
   type Labels,
-} from '../model/labels.ts'
-import { equals, type Matcher } from '../model/matcher.ts'
-import { matcherOfValues } from '../model/scope.ts'
-import type { SeriesReads } from '../rules/selectors/stored-series.ts'
+} from '../../core/model/labels.ts'
+import { equals, type Matcher } from '../../core/model/matcher.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
+import type { SeriesReads } from '../../alerting/rules/selectors/stored-series.ts'
 import type { SampleSource } from './from-samples.ts'
 import { shortened } from './incident.ts'
 

@@ -1,13 +1,13 @@
 // Rebuilds the incidents from before recording began out of the raw samples of ALERTS. An incident is a run of samples
 // of one alert, pending or firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so
 // that times and ids do not depend on it.
-import { detailRanks, type IncidentRecord } from '../../protocols/bus/incident-records.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { labelsKey, labelValue, metricNameLabel, withoutLabels, type Labels } from '../model/labels.ts'
-import { equals, type Matcher } from '../model/matcher.ts'
-import { metadataLabels } from '../model/metadata.ts'
-import { matcherOfValues } from '../model/scope.ts'
-import { isStaleAt } from '../model/staleness.ts'
+import { detailRanks, type IncidentRecord } from '../../../protocols/bus/incident-records.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { labelsKey, labelValue, metricNameLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { equals, type Matcher } from '../../core/model/matcher.ts'
+import { metadataLabels } from '../../core/model/metadata.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
 import { withoutEvents } from './facts.ts'
 
 export type RawSeries = Readonly<{ labels: Labels; times: Float64Array; values: Float64Array }>

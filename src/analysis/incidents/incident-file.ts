@@ -3,10 +3,10 @@
 // Methods throw as the disk does. Only `read` may be called while another one runs.
 //
 // A frame is one encoded incident or other message, with its checksum.
-import { frameBytesMax, framesIn } from '../../protocols/bus/incident-records.ts'
-import { byteBatches } from '../base/memory/byte-batches.ts'
-import type { Steps } from '../base/steps.ts'
-import { directoryOf, makeDurableDirectory, replaceFileAsync, type Disk, type DiskFile } from '../ports/disk.ts'
+import { frameBytesMax, framesIn } from '../../../protocols/bus/incident-records.ts'
+import { byteBatches } from '../../core/base/memory/byte-batches.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { directoryOf, makeDurableDirectory, replaceFileAsync, type Disk, type DiskFile } from '../../core/ports/disk.ts'
 
 const pieceBytes = 4 << 20
 const batchBytes = 256 << 10

@@ -1,6 +1,6 @@
 // What stays in memory of each incident: enough to filter and count, to find it in the file, and to compare nodes.
-import { checksumOf, type IncidentEnd, type IncidentRecord } from '../../protocols/bus/incident-records.ts'
-import { labelValue, type Labels } from '../model/labels.ts'
+import { checksumOf, type IncidentEnd, type IncidentRecord } from '../../../protocols/bus/incident-records.ts'
+import { labelValue, type Labels } from '../../core/model/labels.ts'
 import { hashOfTexts, printIncidentId, receiversOf } from './incident.ts'
 
 /**

@@ -11,10 +11,17 @@ import {
   type IncidentStatus,
   type RecordedDeployment,
   type RecordedEvent,
-} from '../../protocols/bus/incident-records.ts'
-import { isRelated } from '../../protocols/http/target-events.ts'
-import { sha256Hex } from '../base/digests.ts'
-import { compareLabels, compareText, labelsEqual, labelsKey, labelsToObject, type Labels } from '../model/labels.ts'
+} from '../../../protocols/bus/incident-records.ts'
+import { isRelated } from '../../../protocols/http/target-events.ts'
+import { sha256Hex } from '../../core/base/digests.ts'
+import {
+  compareLabels,
+  compareText,
+  labelsEqual,
+  labelsKey,
+  labelsToObject,
+  type Labels,
+} from '../../core/model/labels.ts'
 
 /** A longer timeline keeps the first and the last half of this number. */
 export const eventsMax = 100

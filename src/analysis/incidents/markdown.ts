@@ -1,10 +1,10 @@
 // An incident as Markdown, with the times, durations and labels in the forms that the tools print.
-import { markdownOf, type Format } from '../../protocols/http/incident-text.ts'
-import type { Incident } from '../../protocols/http/incidents.ts'
-import type { TimeZone } from '../base/time-zone.ts'
-import { printDuration } from '../model/duration.ts'
-import { labelsFromObject, printLabels } from '../model/labels.ts'
-import { calendarOf } from '../template/time.ts'
+import { markdownOf, type Format } from '../../../protocols/http/incident-text.ts'
+import type { Incident } from '../../../protocols/http/incidents.ts'
+import type { TimeZone } from '../../core/base/time-zone.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { labelsFromObject, printLabels } from '../../core/model/labels.ts'
+import { calendarOf } from '../../alerting/template/time.ts'
 
 function timeText(ms: number, zone: TimeZone): string {
   const { seconds, name } = zone(ms)

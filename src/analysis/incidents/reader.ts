@@ -3,7 +3,7 @@
 //
 // An index entry's `series` has all incidents with its labels, and its `traits` are the fields for filtering. Its
 // `addedLabels` come from external labels and alert relabelling. "The record" in messages means the store.
-import type { IncidentRecord } from '../../protocols/bus/incident-records.ts'
+import type { IncidentRecord } from '../../../protocols/bus/incident-records.ts'
 import type {
   Incident,
   IncidentList,
@@ -11,15 +11,15 @@ import type {
   IncidentSummary,
   ListedIncident,
   NotificationCount,
-} from '../../protocols/http/incidents.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { takeSlices } from '../base/slices.ts'
-import type { Steps } from '../base/steps.ts'
-import type { TimeZone } from '../base/time-zone.ts'
-import { compareText, labelValue, mergeLabels, quote, type Labels } from '../model/labels.ts'
-import type { Matcher } from '../model/matcher.ts'
-import { compileMatchers } from '../model/matching.ts'
-import type { Scope } from '../model/scope.ts'
+} from '../../../protocols/http/incidents.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { takeSlices } from '../../core/base/slices.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { TimeZone } from '../../core/base/time-zone.ts'
+import { compareText, labelValue, mergeLabels, quote, type Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatchers } from '../../core/model/matching.ts'
+import type { Scope } from '../../core/model/scope.ts'
 import { parseFloorGroup } from './eviction.ts'
 import { incidentsFromSamples, type SampleSource } from './from-samples.ts'
 import { idOf, labelsOf, traitsOf, type IndexEntry, type Traits } from './incident-index.ts'

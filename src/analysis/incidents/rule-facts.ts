@@ -3,12 +3,12 @@
 //
 // An incident is the record of one alert from its start to its end. A slot is the scheduled time of an evaluation. An
 // incident ends as `unknown` if its alert was lost without a resolution, and as `duplicate` if it repeats another.
-import { detailRanks, type IncidentEnd } from '../../protocols/bus/incident-records.ts'
-import type { Alert } from '../../protocols/bus/rule-records.ts'
-import type { Steps } from '../base/steps.ts'
-import { labelValue } from '../model/labels.ts'
-import { formatSampleValue } from '../model/number-text.ts'
-import type { EvaluatedRule } from '../rules/environment.ts'
+import { detailRanks, type IncidentEnd } from '../../../protocols/bus/incident-records.ts'
+import type { Alert } from '../../../protocols/bus/rule-records.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { labelValue } from '../../core/model/labels.ts'
+import { formatSampleValue } from '../../core/model/number-text.ts'
+import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
 import { hashOfLabels, markDuplicate, nextStatus, setEnd, withoutEvents } from './facts.ts'
 import type { IndexEntry } from './incident-index.ts'
 import { hashOfTexts, keptAnnotations, shortened } from './incident.ts'

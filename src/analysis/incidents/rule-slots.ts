@@ -1,11 +1,11 @@
 // Tells the recorder of incidents which rules are still evaluated. A rule's record has its alerts and its slot: the
 // scheduled time of the evaluation that wrote it. Every node has the records of all rules. A rule with alerts writes
 // its record at least once per resend delay, so an outdated record means that the rule was removed or its node hangs.
-import { unpackRecord } from '../../protocols/bus/rule-records.ts'
+import { unpackRecord } from '../../../protocols/bus/rule-records.ts'
 import type { RuleSlots } from './recorder.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { RuleStore } from '../rules/environment.ts'
-import { isOutdated } from '../rules/group-records.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { RuleStore } from '../../alerting/rules/environment.ts'
+import { isOutdated } from '../../alerting/rules/group-records.ts'
 
 export function ruleSlots(store: RuleStore, clock: Clock): RuleSlots {
   return () =>

@@ -16,12 +16,12 @@ import {
   isIntact,
   type IncidentBounds,
   type IncidentRecord,
-} from '../../protocols/bus/incident-records.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { takeSlices } from '../base/slices.ts'
-import type { Clock, Timer } from '../ports/clock.ts'
-import type { Disk } from '../ports/disk.ts'
+} from '../../../protocols/bus/incident-records.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { takeSlices } from '../../core/base/slices.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { floorsToFree, isBelowFloor, type Evictable, type Floors } from './eviction.ts'
 import { IncidentFile } from './incident-file.ts'
 import { IncidentIndex, traitsOf, type IndexEntry } from './incident-index.ts'

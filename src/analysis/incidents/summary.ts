@@ -4,10 +4,10 @@ import {
   shortIncidentMs,
   type IncidentCounts,
   type IncidentSummary,
-} from '../../protocols/http/incidents.ts'
-import type { Steps } from '../base/steps.ts'
-import type { TimeZone } from '../base/time-zone.ts'
-import { compareText } from '../model/labels.ts'
+} from '../../../protocols/http/incidents.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { TimeZone } from '../../core/base/time-zone.ts'
+import { compareText } from '../../core/model/labels.ts'
 import { idOf, type IndexEntry, type Traits } from './incident-index.ts'
 
 type Counts = { -readonly [Name in keyof IncidentCounts]: number }

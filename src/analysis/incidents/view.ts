@@ -2,11 +2,11 @@
 //
 // The record is that of an incident: one alert from its start to its end. A scope has the matchers that restrict a
 // tenant; null sees everything. An incident is `cleared` if it ended without having fired.
-import type { IncidentRecord, RecordedEvent } from '../../protocols/bus/incident-records.ts'
-import type { Incident, IncidentEvent, IncidentState, ListedIncident } from '../../protocols/http/incidents.ts'
-import { isRelated } from '../../protocols/http/target-events.ts'
-import { labelsToObject } from '../model/labels.ts'
-import type { Scope } from '../model/scope.ts'
+import type { IncidentRecord, RecordedEvent } from '../../../protocols/bus/incident-records.ts'
+import type { Incident, IncidentEvent, IncidentState, ListedIncident } from '../../../protocols/http/incidents.ts'
+import { isRelated } from '../../../protocols/http/target-events.ts'
+import { labelsToObject } from '../../core/model/labels.ts'
+import type { Scope } from '../../core/model/scope.ts'
 import { hashOfTexts, hasSameCause, isPage, printIncidentId, receiversOf } from './incident.ts'
 
 type SilenceEvent = Extract<RecordedEvent, { silenceId: string }>

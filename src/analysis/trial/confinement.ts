@@ -1,13 +1,13 @@
 // Keeps a trial from changing anything. Its server gets ports that reach nothing and write only below one directory, so
 // no part has to know of the trial. Only discovery and scrapes get ports that connect. Parts with adapters of their
 // own, such as bucket and hive, are started by flags, which flags.ts does not pass on.
-import type { Remark } from '../../protocols/http/trial.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { Loaded } from '../config/loaded.ts'
-import type { Disk } from '../ports/disk.ts'
-import type { Http, HttpRequest } from '../ports/http.ts'
-import type { AlertmanagerOutside, OutsidePorts, ServerOutside } from '../ports/outside.ts'
-import { readOnlyDisk } from '../ports/read-only-disk.ts'
+import type { Remark } from '../../../protocols/http/trial.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Loaded } from '../../config/loaded.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Http, HttpRequest } from '../../core/ports/http.ts'
+import type { AlertmanagerOutside, OutsidePorts, ServerOutside } from '../../core/ports/outside.ts'
+import { readOnlyDisk } from '../../core/ports/read-only-disk.ts'
 
 const refusal = (what: string): PromhiveError => new PromhiveError('FORBIDDEN', `cannot ${what}: this is a trial`)
 const refuse = (what: string) => (): Promise<never> => Promise.reject(refusal(what))

@@ -1,9 +1,9 @@
 // Notes which targets respond without a known Content-Type, which Prometheus 2 accepted.
-import type { ActiveTarget } from '../../protocols/bus/status.ts'
-import { formatOf } from '../../protocols/exposition/formats.ts'
-import type { ScrapeJob } from '../config/scrape-config.ts'
-import type { Http, HttpClient, HttpResponse } from '../ports/http.ts'
-import type { ServerOutside } from '../ports/outside.ts'
+import type { ActiveTarget } from '../../../protocols/bus/status.ts'
+import { formatOf } from '../../../protocols/exposition/formats.ts'
+import type { ScrapeJob } from '../../config/scrape-config.ts'
+import type { Http, HttpClient, HttpResponse } from '../../core/ports/http.ts'
+import type { ServerOutside } from '../../core/ports/outside.ts'
 import type { ScrapedTarget } from './comparing/targets.ts'
 
 export class ContentTypes {

@@ -1,8 +1,8 @@
 // The two engines of a comparison, with the same interface.
-import { trialPath } from '../../protocols/http/trial.ts'
-import type { Cancellation } from '../base/cancel.ts'
-import { releasePages } from '../base/memory/shared-pages.ts'
-import type { QueryService } from '../query/query-service.ts'
+import { trialPath } from '../../../protocols/http/trial.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { releasePages } from '../../core/base/memory/shared-pages.ts'
+import type { QueryService } from '../../storage/query/query-service.ts'
 import type { Evaluator, QueryRange } from './comparing/expressions.ts'
 import type { Prometheus } from './source/prometheus.ts'
 

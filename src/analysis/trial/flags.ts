@@ -1,7 +1,7 @@
 // Divides the command line of `promhive try` into its own flags, those of `serve` that a trial applies, and the rest.
-import type { FlagSpec } from '../config/flag-parser.ts'
-import { flagTable, int, text, texts } from '../config/flag-table.ts'
-import { serveFlagTable, type ServeFlagName } from '../config/serve-flags.ts'
+import type { FlagSpec } from '../../config/flag-parser.ts'
+import { flagTable, int, text, texts } from '../../config/flag-table.ts'
+import { serveFlagTable, type ServeFlagName } from '../../config/serve-flags.ts'
 
 export const trialFlagTable = flagTable({
   'http.config.file': text(

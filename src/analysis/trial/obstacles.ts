@@ -1,12 +1,12 @@
 // Lists the obstacles to a move from Prometheus to Promhive, for a trial's report: flags, settings and parts of
 // dashboards that would not work as before. Flags are named without their values, which may be secret.
-import type { DashboardData } from '../../protocols/http/dashboards.ts'
-import type { Remark } from '../../protocols/http/trial.ts'
-import { configFeatures, readFeatures } from '../config/features.ts'
-import { parseConfig } from '../config/prometheus-config.ts'
-import { serveFlagTable } from '../config/serve-flags.ts'
-import { applicableChanges, type NamedExpression } from '../config/version-changes/applicable.ts'
-import { printProblem } from '../schema/problem.ts'
+import type { DashboardData } from '../../../protocols/http/dashboards.ts'
+import type { Remark } from '../../../protocols/http/trial.ts'
+import { configFeatures, readFeatures } from '../../config/features.ts'
+import { parseConfig } from '../../config/prometheus-config.ts'
+import { serveFlagTable } from '../../config/serve-flags.ts'
+import { applicableChanges, type NamedExpression } from '../../config/version-changes/applicable.ts'
+import { printProblem } from '../../core/schema/problem.ts'
 import { specOf } from './flags.ts'
 import type { PrometheusFacts } from './source/prometheus.ts'
 

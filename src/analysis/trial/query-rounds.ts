@@ -4,12 +4,18 @@
 // In a round, the engines of Promhive and Prometheus evaluate each query on the samples of Prometheus. trial.ts repeats
 // the rounds. The verdict `version` is a difference that a change between versions of Prometheus explains. `facts` are
 // the version, flags and configuration of Prometheus.
-import type { RuleGroupStatus, RuleStatus } from '../../protocols/bus/status.ts'
-import { isDifference, type Comparison, type Outcome, type Remark, type Verdict } from '../../protocols/http/trial.ts'
-import type { DashboardsBackend } from '../api/prometheus/dashboards/read-routes.ts'
-import { appendAll } from '../base/append-all.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Clock } from '../ports/clock.ts'
+import type { RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
+import {
+  isDifference,
+  type Comparison,
+  type Outcome,
+  type Remark,
+  type Verdict,
+} from '../../../protocols/http/trial.ts'
+import type { DashboardsBackend } from '../../web/api/prometheus/dashboards/read-routes.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { compareExpression, notCompared, type Engines } from './comparing/expressions.ts'
 import { panelQueries, type NamedQuery } from './comparing/panels.ts'
 import { compareRule } from './comparing/rules.ts'

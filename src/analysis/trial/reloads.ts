@@ -1,8 +1,8 @@
 // Reloads the trial when Prometheus has reloaded or restarted. Watching the files instead would put the trial ahead of
 // Prometheus.
-import { messageOf } from '../base/errors.ts'
-import { Serial } from '../base/serial.ts'
-import type { Clock } from '../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { Serial } from '../../core/base/serial.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Prometheus, PrometheusFacts } from './source/prometheus.ts'
 import type { PrometheusSamples } from './source/samples.ts'
 

@@ -1,5 +1,5 @@
 // What to do about a difference whose cause the trial does not know.
-import type { Comparison, Subject } from '../../protocols/http/trial.ts'
+import type { Comparison, Subject } from '../../../protocols/http/trial.ts'
 
 const ofResults =
   'Open both results. If no late samples or remote_read of Prometheus explain them, report this as a bug of Promhive.'

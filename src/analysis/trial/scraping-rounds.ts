@@ -3,14 +3,14 @@
 //
 // The trial reads samples from before its start, the past, from Prometheus. A rule is "without past" if it fails
 // because that read has not succeeded. `facts` are the version, flags and configuration of Prometheus.
-import { isDifference, withVerdict, type Comparison, type Outcome } from '../../protocols/http/trial.ts'
-import type { ApiBackend } from '../api/prometheus/backend.ts'
-import type { Cancellation } from '../base/cancel.ts'
-import { metricNameLabel, printSeries } from '../model/labels.ts'
-import { equals } from '../model/matcher.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { PromqlFeatures } from '../promql/ast.ts'
-import type { QueryService } from '../query/query-service.ts'
+import { isDifference, withVerdict, type Comparison, type Outcome } from '../../../protocols/http/trial.ts'
+import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { metricNameLabel, printSeries } from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
+import type { QueryService } from '../../storage/query/query-service.ts'
 import { alertContext, withoutServerAddress } from './comparing/alert-context.ts'
 import { AlertComparison } from './comparing/alerts.ts'
 import { CostComparison, type ProcessUsage } from './comparing/cost.ts'

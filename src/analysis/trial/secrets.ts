@@ -1,7 +1,7 @@
 // Removes secrets from a trial's report. People pass it on, and errors and labels may quote URLs that have a password
 // or a token.
-import type { Comparison } from '../../protocols/http/trial.ts'
-import { withoutCredentials } from '../model/net/url.ts'
+import type { Comparison } from '../../../protocols/http/trial.ts'
+import { withoutCredentials } from '../../core/model/net/url.ts'
 
 /** Matches `user:password@` without a scheme, as in the address of a database, but not `image:tag@sha256:…`. */
 const bareCredentials = /(?<=^|[\s"])[\w.-]+:(?!\/\/)[^\s"]+@(?!sha\d+:)(?=[\w[])/g

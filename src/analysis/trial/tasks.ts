@@ -1,9 +1,9 @@
 // Repeats the tasks of a trial, and remembers which of them have failed.
-import { backOffMs } from '../base/back-off.ts'
-import type { Cancellation } from '../base/cancel.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Rng } from '../base/rng.ts'
-import type { Clock } from '../ports/clock.ts'
+import { backOffMs } from '../../core/base/back-off.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Rng } from '../../core/base/rng.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 
 type TaskDependencies = Readonly<{ clock: Clock; random: Pick<Rng, 'next'>; signal: Cancellation }>
 

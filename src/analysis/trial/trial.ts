@@ -4,14 +4,14 @@
 // `QueryRounds` compares the query engines, `ScrapingRounds` targets and alerts, and `StoredRounds` the stored series.
 // An obstacle is a flag, setting or panel that would not work as before. `facts` are the version, flags and
 // configuration of Prometheus.
-import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
-import type { Outcome, Remark, TrialReport } from '../../protocols/http/trial.ts'
-import { Cancel } from '../base/cancel.ts'
-import type { Rng } from '../base/rng.ts'
-import { pause } from '../ports/pause.ts'
-import type { Queryable } from '../query/queryable.ts'
-import { selectorReads } from '../query/selector-reads.ts'
-import { StoredSeries } from '../rules/selectors/stored-series.ts'
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import type { Outcome, Remark, TrialReport } from '../../../protocols/http/trial.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import type { Rng } from '../../core/base/rng.ts'
+import { pause } from '../../core/ports/pause.ts'
+import type { Queryable } from '../../storage/query/queryable.ts'
+import { selectorReads } from '../../storage/query/selector-reads.ts'
+import { StoredSeries } from '../../alerting/rules/selectors/stored-series.ts'
 import { ourEngine, theirEngine } from './engines.ts'
 import { noisiestRules, rulesThatCannotFire, type SilentRule, type UnsentNotifications } from './findings.ts'
 import { changeObstacles, flagObstacles, settingObstacles } from './obstacles.ts'

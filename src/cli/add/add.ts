@@ -7,10 +7,10 @@
 //
 // A target's name is its `instance` label. The nodes of a hive share the target files, so a loopback address can be
 // listed once for each node.
-import { PromhiveError } from '../../base/errors.ts'
-import { shellWord } from '../../base/escapes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { shellWord } from '../../core/base/escapes.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
-import { isLoopbackUrl } from '../../model/net/url.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import { describeDisks, identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
 import { sitesJob } from '../init/prometheus-file.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'

@@ -1,6 +1,6 @@
 // The argument of `promhive add` and `promhive remove`.
 import { isIPv6 } from 'node:net'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { portOf } from '../init/exporters.ts'
 
 export type Argument = Readonly<{ kind: 'machine' | 'exporter' | 'site'; url: URL }>

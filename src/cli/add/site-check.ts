@@ -1,10 +1,10 @@
 // Probes a web site through the blackbox exporter, as the server will.
 // A direct request would prove little, because the exporter has its own trusted certificates, IP version and accepted
 // statuses.
-import { messageOf } from '../../base/errors.ts'
-import { decodeJsonText } from '../../base/text-file.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { decodeJsonText } from '../../core/base/text-file.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
-import type { Http } from '../../ports/http.ts'
+import type { Http } from '../../core/ports/http.ts'
 import { defaultBlackboxAddress } from '../init/setup.ts'
 
 export type SiteCheck = Readonly<{ isUp: boolean; detail: string }>

@@ -5,8 +5,8 @@ import {
   type AcknowledgementRequest,
   type AcknowledgementResponse,
 } from '../../../protocols/http/acknowledgements.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { labelsFromObject, printLabels } from '../../model/labels.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { labelsFromObject, printLabels } from '../../core/model/labels.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal, type ListedAlert } from './client.ts'
 import { filtersOf } from './matchers.ts'

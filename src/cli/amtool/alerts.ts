@@ -1,6 +1,6 @@
 // `alert query`, `alert add`.
-import { PromhiveError } from '../../base/errors.ts'
-import { parseMoment } from '../../model/moment.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { parseMoment } from '../../core/model/moment.ts'
 import type { ListedAlert } from './client.ts'
 import { filtersOf, pairsOf } from './matchers.ts'
 import type { Session } from './session.ts'

@@ -1,12 +1,12 @@
 // `check-config`: reports all problems with their positions, and settings that are accepted but will not work as they
 // say.
-import { templateData } from '../../alerting/templates/data.ts'
-import type { Templates } from '../../alerting/templates/templates.ts'
-import { Secret } from '../../base/secret.ts'
+import { templateData } from '../../alerting/alertmanager/templates/data.ts'
+import type { Templates } from '../../alerting/alertmanager/templates/templates.ts'
+import { Secret } from '../../core/base/secret.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../schema/problem.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { printProblem } from '../../core/schema/problem.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Session } from './session.ts'
 import { sampleNotification, templatesOf } from './templates.ts'
 

@@ -1,14 +1,14 @@
 // The client by which the commands of `promhive amtool` call API v2 of an Alertmanager, separate or embedded.
-import { alertmanagerVersion } from '../../alerting/version.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { onFirstUse } from '../../base/first-use.ts'
-import { fail, list, object, text, type Shape } from '../../base/shape.ts'
-import { decodeJsonText } from '../../base/text-file.ts'
-import type { Http } from '../../ports/http.ts'
+import { alertmanagerVersion } from '../../alerting/alertmanager/version.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { onFirstUse } from '../../core/base/first-use.ts'
+import { fail, list, object, text, type Shape } from '../../core/base/shape.ts'
+import { decodeJsonText } from '../../core/base/text-file.ts'
+import type { Http } from '../../core/ports/http.ts'
 import { serverOf } from '../tool/api-client.ts'
 import type { CheckIo } from '../tool/check/io.ts'
-import { withoutCredentials } from '../../model/net/url.ts'
+import { withoutCredentials } from '../../core/model/net/url.ts'
 import { loginAdvice } from '../init/local-service.ts'
 
 export type Matcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual?: boolean }>

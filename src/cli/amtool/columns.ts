@@ -1,7 +1,7 @@
 // Aligns columns like amtool, which uses Go's tabwriter: a cell ends with a tab, and a column is as wide as its widest
 // cell plus two spaces. Consecutive lines share a column. The text after the last tab of a line does not belong to a
 // column.
-import { largest } from '../../base/extremes.ts'
+import { largest } from '../../core/base/extremes.ts'
 
 const padding = 2
 

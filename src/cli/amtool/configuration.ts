@@ -1,8 +1,8 @@
 // Reads the configuration for commands that inspect one: from a file, or from a running server.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { loadAlertmanagerConfig, parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../schema/problem.ts'
+import { printProblem } from '../../core/schema/problem.ts'
 import type { Status } from './client.ts'
 import type { Session } from './session.ts'
 

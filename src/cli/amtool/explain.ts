@@ -1,8 +1,8 @@
 // `explain`: shows why somebody was notified, or why not. Uses /api/promhive/decisions, which only Promhive's
 // Alertmanager has.
 import type { DecisionResponse, DecisionsResponse } from '../../../protocols/http/decision-responses.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { labelsFromObject, labelPairs } from '../../model/labels.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { labelsFromObject, labelPairs } from '../../core/model/labels.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal } from './client.ts'
 import { filtersOf } from './matchers.ts'

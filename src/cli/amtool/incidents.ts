@@ -6,10 +6,10 @@ import {
   type IncidentSummary,
   type ListedIncident,
 } from '../../../protocols/http/incidents.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { roundedDuration } from '../../incidents/markdown.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { labelsFromObject, printLabels, quote, withLabel } from '../../model/labels.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { roundedDuration } from '../../analysis/incidents/markdown.ts'
+import { parseDuration } from '../../core/model/duration.ts'
+import { labelsFromObject, printLabels, quote, withLabel } from '../../core/model/labels.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal, type Parameters } from './client.ts'
 import { layOutColumns } from './columns.ts'

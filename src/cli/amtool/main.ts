@@ -5,10 +5,10 @@
 // the values of the global flags.
 import { homedir, userInfo } from 'node:os'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
-import type { MatcherMode } from '../../alerting/matching/matchers.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { readGoDuration } from '../../model/go-duration.ts'
-import { nodeHttp } from '../../ports/node/http/http.ts'
+import type { MatcherMode } from '../../alerting/alertmanager/matching/matchers.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { readGoDuration } from '../../core/model/go-duration.ts'
+import { nodeHttp } from '../../core/ports/node/http/http.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { toolIo, toolPorts } from '../tool/tool-io.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
@@ -360,7 +360,7 @@ function ownCommands(program: Command, verb: Verb, group: Group): void {
     'test <name...>',
     'Sends a test notification from this machine with the configuration of a receiver: receiver test team-a severity=page',
     async (session, words, flags: Record<string, unknown>) => {
-      const { nodeMail } = await import('../../ports/node/mail.ts')
+      const { nodeMail } = await import('../../core/ports/node/mail.ts')
       const [name = '', ...labels] = words
       const test = {
         configFile: flags['config.file'] as string,

@@ -1,9 +1,9 @@
 // Reads matchers and labels from the command line. If the first word has no operator, it is the name of an alert.
-import { readMatcher } from '../../alerting/matching/matchers.ts'
-import type { MatcherMode } from '../../alerting/matching/matchers.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { quote } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { readMatcher } from '../../alerting/alertmanager/matching/matchers.ts'
+import type { MatcherMode } from '../../alerting/alertmanager/matching/matchers.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { quote } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 
 const operator = /=|!~/
 

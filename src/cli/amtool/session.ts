@@ -1,5 +1,5 @@
 // The context that all commands of `promhive amtool` share. main.ts builds it from the global flags.
-import type { MatcherMode } from '../../alerting/matching/matchers.ts'
+import type { MatcherMode } from '../../alerting/alertmanager/matching/matchers.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { Client } from './client.ts'
 import type { printerOf } from './format.ts'

@@ -1,9 +1,9 @@
 // Reads flags from configuration files: `output: extended`, `alertmanager.url: http://am:9093`. Source: alertmanager
 // cli/config.
 import type { Command } from 'commander'
-import { PromhiveError, messageOf } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
-import { parseYaml } from '../../yaml/tree.ts'
+import { PromhiveError, messageOf } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
 import type { CheckIo } from '../tool/check/io.ts'
 
 /** The user's file comes before that of the machine. Debian's package has both in other places. */

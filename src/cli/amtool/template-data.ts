@@ -1,10 +1,10 @@
 // Reads the file of `template render --template.data`: the body of a webhook request, which may be incomplete.
-import type { Notification, NotifiedAlert } from '../../alerting/notification.ts'
-import { templateData } from '../../alerting/templates/data.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { labelsFromObject, type Labels } from '../../model/labels.ts'
-import { parseMoment, zeroMoment, type Moment } from '../../model/moment.ts'
-import type { StructValue } from '../../template/value.ts'
+import type { Notification, NotifiedAlert } from '../../alerting/alertmanager/notification.ts'
+import { templateData } from '../../alerting/alertmanager/templates/data.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { labelsFromObject, type Labels } from '../../core/model/labels.ts'
+import { parseMoment, zeroMoment, type Moment } from '../../core/model/moment.ts'
+import type { StructValue } from '../../alerting/template/value.ts'
 
 /**
  * Uses all fields as they are written. The status and the common labels and annotations are calculated if they are

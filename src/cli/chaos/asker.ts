@@ -2,7 +2,7 @@
 // An answer may be an error, or say that it is incomplete. Any other answer must have all samples that were
 // acknowledged before the request, except for those that a node which is partitioned keeps on its disk.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { smallest } from '../../base/extremes.ts'
+import { smallest } from '../../core/base/extremes.ts'
 import { clientMetric, seriesOfClient, writtenRange, type Client } from './client.ts'
 import { clusterStatus, valuesBy } from './node-api.ts'
 import type { Program } from './program.ts'

@@ -1,6 +1,6 @@
 // Waits until a hive has recovered: all nodes give complete answers, and each shard has its replicas.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import { clientMetric, writtenRange, type Client } from './client.ts'
 import { clusterStatus, values } from './node-api.ts'
 

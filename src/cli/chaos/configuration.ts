@@ -3,7 +3,7 @@
 //
 // Hosts are the simulated scrape targets, and the pager is the webhook that receives notifications. A door is the port
 // of a proxy in front of a server, where network faults are injected (network.ts).
-import { appendAll } from '../../base/append-all.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import { discoveryPath, hostNames } from './hosts.ts'
 
 export const scrapeMs = 2_000

@@ -3,7 +3,7 @@
 // the survivor of an HA pair of Prometheus does.
 //
 // `whole` is the full installation: three nodes, three nats-servers and two Alertmanagers.
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import { until } from './catch-up.ts'
 import { ruleSeries } from './configuration.ts'
 import { hostNames } from './hosts.ts'

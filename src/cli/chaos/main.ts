@@ -2,8 +2,8 @@
 // Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
 import { writeFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError } from 'commander'
-import { messageOf } from '../../base/errors.ts'
-import { largest } from '../../base/extremes.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { largest } from '../../core/base/extremes.ts'
 import { refusal, runNamed } from './named.ts'
 import { printPage } from './page.ts'
 import { printReport } from './report.ts'

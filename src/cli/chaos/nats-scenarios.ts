@@ -4,7 +4,7 @@
 // waits for the scenario's `seconds`. `limits` are the tolerated effects, such as duplicate pages or missed rule
 // evaluations.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { largest } from '../../base/extremes.ts'
+import { largest } from '../../core/base/extremes.ts'
 import type { Program } from './program.ts'
 import type { Scenario } from './scenario.ts'
 import { partLimits, whole } from './node-scenarios.ts'

@@ -1,6 +1,6 @@
 // The report of several scenarios as text: a line for each, and the broken promises.
-import { appendAll } from '../../base/append-all.ts'
-import { largest } from '../../base/extremes.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { largest } from '../../core/base/extremes.ts'
 import type { Figures } from './findings.ts'
 import type { Result } from './scenario.ts'
 

@@ -1,8 +1,8 @@
 // Runs a scenario: starts an installation, waits until it works, causes faults, lets it recover, and checks the
 // promises.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { messageOf } from '../../base/errors.ts'
-import { largest } from '../../base/extremes.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { largest } from '../../core/base/extremes.ts'
 import { askEveryMs, catchUp, isSettled, until } from './catch-up.ts'
 import { Asker } from './asker.ts'
 import { Client, seriesOfClient } from './client.ts'

@@ -5,7 +5,7 @@ import { pushgatewayFlagTable } from '../../config/pushgateway-flags.ts'
 import { serveFlagTable } from '../../config/serve-flags.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { completionScript, shells, treeOfCommand, treeOfTable } from './script.ts'
-import { trialFlagTable } from '../../trial/flags.ts'
+import { trialFlagTable } from '../../analysis/trial/flags.ts'
 
 /** @param others returns the command lines of all commands that are not servers, by name. */
 export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Record<string, Command>>>): Command {

@@ -1,6 +1,6 @@
 // The addresses on which a new server listens, and at which it is reached.
 import { hostname } from 'node:os'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { isFree } from '../free-port.ts'
 import { wellKnownPorts } from './exporters.ts'
 

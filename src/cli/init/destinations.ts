@@ -1,7 +1,7 @@
 // Where notifications go: read from the flags of `promhive init`, or asked for.
 import { resolve } from 'node:path'
-import { PromhiveError } from '../../base/errors.ts'
-import { printAddress, splitHostPort } from '../../model/net/address.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { printAddress, splitHostPort } from '../../core/model/net/address.ts'
 import type { Dialog } from './dialog.ts'
 
 /** An entry of a receiver, such as one of `slack_configs`. */

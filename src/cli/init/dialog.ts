@@ -1,7 +1,7 @@
 // Questions on the terminal. Answers may also come from a pipe, a line for each.
 import { createInterface, type Interface } from 'node:readline'
 import { Writable } from 'node:stream'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 
 export interface Dialog {
   /** Without `otherwise`, the question is repeated until the answer is not empty. Rejects if the input ends. */

@@ -1,9 +1,9 @@
 // Finds the exporters of a machine. An exporter is recognized by its metrics, not by its port.
-import { messageOf } from '../../base/errors.ts'
-import { showHidden } from '../../base/hidden-characters.ts'
-import { decodeJsonText } from '../../base/text-file.ts'
-import { defaultHttpClientOptions } from '../../model/http-options.ts'
-import type { Http } from '../../ports/http.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { showHidden } from '../../core/base/hidden-characters.ts'
+import { decodeJsonText } from '../../core/base/text-file.ts'
+import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
+import type { Http } from '../../core/ports/http.ts'
 
 /**
  * `prefix`: that of the exporter's own metrics. `upMetric` is 0 while the exporter cannot reach the program that it

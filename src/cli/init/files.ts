@@ -1,6 +1,6 @@
 // The contents of the directory that `promhive init` writes.
 import { join } from 'node:path'
-import { shellWord } from '../../base/escapes.ts'
+import { shellWord } from '../../core/base/escapes.ts'
 import { targetDirectories } from '../../config/init-layout.ts'
 import { alertmanagerFile } from './alertmanager-file.ts'
 import type { NewFile } from './new-files.ts'

@@ -1,6 +1,6 @@
 // Reads the values of flags and answers. Each function throws an InvalidArgumentError that says what is expected.
 import { InvalidArgumentError } from 'commander'
-import { parseDuration } from '../../model/duration.ts'
+import { parseDuration } from '../../core/model/duration.ts'
 
 const isPort = (text: string): boolean => /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535
 const portsMax = 100

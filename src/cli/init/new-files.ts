@@ -1,7 +1,7 @@
 // Writes a set of files completely or not at all, and overwrites none.
 import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 
 /** `text` is null for a directory. */

@@ -3,8 +3,8 @@
 // and can be changed without breaking the scrapes.
 import { hashSync, truncates } from 'bcryptjs'
 import { randomBytes } from 'node:crypto'
-import { PromhiveError } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { terminalDialog, type Dialog } from './dialog.ts'

@@ -1,6 +1,6 @@
 // The prometheus.yml that `promhive init` writes. Its comments are the first documentation that a new user reads.
 import { targetDirectories } from '../../config/init-layout.ts'
-import { printDuration } from '../../model/duration.ts'
+import { printDuration } from '../../core/model/duration.ts'
 import { prefixOf, reachable } from './addresses.ts'
 import { ownCredentials } from './password.ts'
 import { startCommand, type Setup } from './setup.ts'

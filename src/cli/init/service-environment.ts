@@ -2,10 +2,10 @@
 // They differ after an edit, because systemd reads the variables only when it starts a process.
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { ifUsable } from '../../base/file-errors.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
-import type { Environment } from '../../yaml/environment.ts'
+import type { Environment } from '../../core/yaml/environment.ts'
 import type { EnvironmentFile } from './environment-file.ts'
 import { readEnvironmentFile, splitWords } from './local-service.ts'
 import { flagsFile, variablesFile } from './setup.ts'

@@ -1,6 +1,6 @@
 // The choices of `promhive init`, and the command line of the server that follows from them.
 import { join } from 'node:path'
-import { shellWord } from '../../base/escapes.ts'
+import { shellWord } from '../../core/base/escapes.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
 import { isLoopback, prefixOf, reachable, urlOf } from './addresses.ts'
 import type { Destination } from './destinations.ts'

@@ -2,8 +2,8 @@
 // a notification.
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
-import { printDuration } from '../../model/duration.ts'
-import { checkAnnotation } from '../../rules/selectors/needs.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
 import { knownExporters, type Exporter } from './exporters.ts'
 import { sitesJob } from './prometheus-file.ts'
 

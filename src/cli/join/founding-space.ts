@@ -1,11 +1,11 @@
 // Estimates the disk space that a single server needs to become the first node of a hive.
-import { largest } from '../../base/extremes.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import { lackingBytes } from '../../ports/disk-reserve.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { isForeign } from '../../storage/worker/block-owners.ts'
-import { blockNames } from '../../tsdb/block/directory.ts'
-import { readMeta } from '../../tsdb/block/meta.ts'
+import { largest } from '../../core/base/extremes.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { lackingBytes } from '../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { isForeign } from '../../storage/shards/worker/block-owners.ts'
+import { blockNames } from '../../storage/tsdb/block/directory.ts'
+import { readMeta } from '../../storage/tsdb/block/meta.ts'
 import { sharedBytes, sizeOf } from '../migrate/space.ts'
 
 /** For NATS and the spool. */

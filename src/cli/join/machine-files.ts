@@ -2,9 +2,9 @@
 // all, so a running server never reads a part of one, and an interrupted command can be repeated.
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
-import { unlessAbsent } from '../../base/file-errors.ts'
+import { unlessAbsent } from '../../core/base/file-errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
-import type { Host } from '../../ports/host.ts'
+import type { Host } from '../../core/ports/host.ts'
 import { configFilesBelow } from '../../server/hive/managed/service-files.ts'
 import type { NewFile } from '../init/new-files.ts'
 

@@ -8,11 +8,11 @@ import type {
   ServiceFiles,
   ServiceVariables,
 } from '../../../protocols/bus/member-messages.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
 import { namedPaths } from '../../config/node/named-paths.ts'
-import type { Address } from '../../model/net/address.ts'
+import type { Address } from '../../core/model/net/address.ts'
 import type { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { digestOf, isCopied, isOutside } from '../../server/hive/managed/service-files.ts'
 import { readEnvironmentFile, serviceArguments } from '../init/local-service.ts'

@@ -1,10 +1,10 @@
 // The flags of a systemd service in a hive: which of them all nodes share, and how they are written to the service's
 // environment file. `words` are unparsed command-line arguments, such as `--cluster.name=a`.
 import { hostname } from 'node:os'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { serviceSecretFile } from '../../config/init-layout.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
-import { isWildcard, printAddress, splitHostPort } from '../../model/net/address.ts'
+import { isWildcard, printAddress, splitHostPort } from '../../core/model/net/address.ts'
 import { isLoopback } from '../init/addresses.ts'
 import { argumentsText } from '../init/local-service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'

@@ -2,10 +2,10 @@
 // targets within seconds, and would report those that it cannot reach as down. Each test takes the route that the
 // new service will take, and sends the server nothing.
 import type { Endpoint } from '../../../protocols/bus/member-messages.ts'
-import { printAddress } from '../../model/net/address.ts'
-import { directRoute, type ServerRoute } from '../../model/net/server-route.ts'
-import { isLoopbackUrl } from '../../model/net/url.ts'
-import type { RouteTester } from '../../ports/route-tester.ts'
+import { printAddress } from '../../core/model/net/address.ts'
+import { directRoute, type ServerRoute } from '../../core/model/net/server-route.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
+import type { RouteTester } from '../../core/ports/route-tester.ts'
 
 const namedMax = 5
 

@@ -1,6 +1,6 @@
 // Connects `join`, `cluster invite` and `cluster pull` to the real machine and its terminal.
 import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
-import { nodeHost } from '../../ports/node/host.ts'
+import { nodeHost } from '../../core/ports/node/host.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import { checkProgramCanServe } from '../init/service.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'

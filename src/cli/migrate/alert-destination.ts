@@ -1,7 +1,7 @@
 // Finds out whether Prometheus sends its alerts to the Alertmanager of this machine. The port says little, because
 // nearly all use 9093.
-import { isWildcard, splitHostPort } from '../../model/net/address.ts'
-import type { Sockets } from '../../ports/sockets.ts'
+import { isWildcard, splitHostPort } from '../../core/model/net/address.ts'
+import type { Sockets } from '../../core/ports/sockets.ts'
 
 type Network = Pick<Sockets, 'lookUp' | 'ownAddresses'>
 

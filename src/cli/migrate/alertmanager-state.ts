@@ -3,7 +3,7 @@
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, notificationKey } from '../../../protocols/alertmanager/notification.ts'
 import { decodeSilence } from '../../../protocols/alertmanager/silence.ts'
-import { makeDurableDirectory, replaceFile } from '../../ports/disk.ts'
+import { makeDurableDirectory, replaceFile } from '../../core/ports/disk.ts'
 import type { Context } from './context.ts'
 import type { OldService } from './plan.ts'
 

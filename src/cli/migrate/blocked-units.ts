@@ -4,8 +4,8 @@
 // The drop-ins apply only while Promhive is enabled. So one atomic change switches sides, and a reboot at any moment
 // starts exactly one of them. The Debian package's scripts recognize the drop-ins by their name and first line.
 import { dirname } from 'node:path'
-import { makeDurableDirectory, replaceFile } from '../../ports/disk.ts'
-import type { Host } from '../../ports/host.ts'
+import { makeDurableDirectory, replaceFile } from '../../core/ports/disk.ts'
+import type { Host } from '../../core/ports/host.ts'
 import { backCommand, oldServices, ownUnit, type Plan } from './plan.ts'
 
 // `systemctl status` and the journal show the description

@@ -1,8 +1,8 @@
 // What `promhive migrate` uses of the outside world. No server runs during a part of a migration, so neither a lost
 // terminal nor a single Ctrl-C may end the command.
 import { writeSync } from 'node:fs'
-import type { Host } from '../../ports/host.ts'
-import { nodeHost } from '../../ports/node/host.ts'
+import type { Host } from '../../core/ports/host.ts'
+import { nodeHost } from '../../core/ports/node/host.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import { checkProgramCanServe } from '../init/service.ts'
 import { forTerminal } from '../tool/terminal-text.ts'

@@ -1,11 +1,11 @@
 // Decides whether `promhive migrate --finish` may remove a block of Prometheus. Promhive's copy of it changes its name
 // when it is merged or made dense, so the absence of that name says nothing.
-import { smallest } from '../../base/extremes.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import { expiredUntilMs } from '../../retention/expiry-record.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
-import { isIntactBlock } from '../../tsdb/block/verify.ts'
+import { smallest } from '../../core/base/extremes.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { expiredUntilMs } from '../../storage/retention/expiry-record.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { readMeta, type BlockMeta } from '../../storage/tsdb/block/meta.ts'
+import { isIntactBlock } from '../../storage/tsdb/block/verify.ts'
 import { hasSourcesOf, readableMetas } from '../tool/tsdb/block-sources.ts'
 
 /**

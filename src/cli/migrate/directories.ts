@@ -1,7 +1,7 @@
 // Chooses Promhive's data directory for `promhive migrate`, finds it again later, and sets its contents aside.
 import { lstatSync, realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import type { Host } from '../../ports/host.ts'
+import type { Host } from '../../core/ports/host.ts'
 import { serviceArguments } from '../init/local-service.ts'
 import { dataDirectory } from '../init/setup.ts'
 import { refusal, type Plan } from './plan.ts'

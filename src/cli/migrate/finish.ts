@@ -1,7 +1,7 @@
 // `promhive migrate --finish`: removes the samples from Prometheus' old directory that Promhive is known to have taken
 // over. The old units, their configuration and the record of the migration stay, so `--back` still works.
-import { migrationSourceFile } from '../../data-directory/migration-source.ts'
-import { isRunning } from '../../ports/systemd.ts'
+import { migrationSourceFile } from '../../storage/data-directory/migration-source.ts'
+import { isRunning } from '../../core/ports/systemd.ts'
 import type { Context } from './context.ts'
 import { dispensableTest, probablyExpired } from './copies.ts'
 import { formerPrefix, ownDirectories } from './directories.ts'

@@ -5,8 +5,8 @@
 // back is `returning` until the old services have Promhive's data, and `returned` until the cleanup has ended.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { isRunning } from '../../ports/systemd.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { isRunning } from '../../core/ports/systemd.ts'
 import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible, preparingSteps } from './back.ts'
 import type { Context } from './context.ts'
 import { hasPromhiveRun } from './directories.ts'

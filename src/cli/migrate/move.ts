@@ -3,8 +3,8 @@
 // observation of the old services.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { PromhiveError } from '../../base/errors.ts'
-import { blockNames } from '../../tsdb/block/directory.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { transferAlertmanagerState } from './alertmanager-state.ts'
 import { handOver } from './back.ts'
 import type { Context } from './context.ts'

@@ -2,11 +2,11 @@
 // final comparison would notice that Promhive cannot read one.
 import { closeSync, constants, existsSync, openSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { ifUsable } from '../../base/file-errors.ts'
-import { decodeText } from '../../base/text-file.ts'
-import type { Host } from '../../ports/host.ts'
-import type { Account } from '../../ports/systemd.ts'
-import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import type { Host } from '../../core/ports/host.ts'
+import type { Account } from '../../core/ports/systemd.ts'
+import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
 import { refusal } from './plan.ts'
 
 export type NamedFile = Readonly<{ key: string; path: string }>

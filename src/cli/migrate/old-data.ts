@@ -1,11 +1,11 @@
 // Records which data of the old services Promhive has got. That record shows whether they have stored more since, and
 // what `promhive migrate --finish` may remove.
 import { hash } from 'node:crypto'
-import { writeMigrationSource } from '../../data-directory/migration-source.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { Host } from '../../ports/host.ts'
-import { isRunning } from '../../ports/systemd.ts'
-import { blockNames } from '../../tsdb/block/directory.ts'
+import { writeMigrationSource } from '../../storage/data-directory/migration-source.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Host } from '../../core/ports/host.ts'
+import { isRunning } from '../../core/ports/systemd.ts'
+import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { stateFiles } from './alertmanager-state.ts'
 import { shareMount } from './directories.ts'
 import { oldServices, type DataEntry, type Migration, type Plan } from './plan.ts'

@@ -1,7 +1,7 @@
 // Release 0.7 did not record what a migration had copied. This finds the part for which there is other evidence.
 import { statSync } from 'node:fs'
-import { hasTakenOver } from '../../data-directory/takeover.ts'
-import type { Host } from '../../ports/host.ts'
+import { hasTakenOver } from '../../storage/data-directory/takeover.ts'
+import type { Host } from '../../core/ports/host.ts'
 import { ownDirectories } from './directories.ts'
 import { entryOf, sampleFolders } from './old-data.ts'
 import type { DataEntry, Migration } from './plan.ts'

@@ -8,10 +8,10 @@
 // `returned`.
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { PromhiveError } from '../../base/errors.ts'
-import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
-import type { Host } from '../../ports/host.ts'
-import { readState, writeState } from '../../ports/state-file.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../core/base/shape.ts'
+import type { Host } from '../../core/ports/host.ts'
+import { readState, writeState } from '../../core/ports/state-file.ts'
 import { dataDirectory } from '../init/setup.ts'
 
 export type MigrateFlags = Readonly<{

@@ -2,8 +2,8 @@
 // user with the groups of both services, so the Alertmanager's group gets that right until the way back.
 import { realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { messageOf } from '../../base/errors.ts'
-import type { Account } from '../../ports/systemd.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Account } from '../../core/ports/systemd.ts'
 import type { Context } from './context.ts'
 import type { Plan } from './plan.ts'
 

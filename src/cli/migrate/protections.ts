@@ -1,5 +1,5 @@
 // Adds what a completed migration lacks if release 0.7 has made it, or if the package was removed and installed again.
-import type { Host } from '../../ports/host.ts'
+import type { Host } from '../../core/ports/host.ts'
 import { areOldUnitsBlocked } from './blocked-units.ts'
 import { ownDirectories } from './directories.ts'
 import { markAsCopy } from './old-data.ts'

@@ -1,8 +1,8 @@
 // Finds the services of Prometheus and Alertmanager. Flags, user and environment are read from their processes, because
 // units and the files that they include can be written in many ways, and may have changed since the start.
 import { basename } from 'node:path'
-import type { Host } from '../../ports/host.ts'
-import type { MainProcess } from '../../ports/systemd.ts'
+import type { Host } from '../../core/ports/host.ts'
+import type { MainProcess } from '../../core/ports/systemd.ts'
 import { refusal } from './plan.ts'
 import { parseUnitFile, type Directives } from './unit-file.ts'
 

@@ -1,8 +1,8 @@
 // Copies Prometheus' data directory to Promhive's.
-import { unlessAbsent } from '../../base/file-errors.ts'
-import { Room } from '../../ports/disk-reserve.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { blockNames, deleteBlock } from '../../tsdb/block/directory.ts'
+import { unlessAbsent } from '../../core/base/file-errors.ts'
+import { Room } from '../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { blockNames, deleteBlock } from '../../storage/tsdb/block/directory.ts'
 import { copyBlock, copyTree } from '../tool/tsdb/copy.ts'
 
 /** In an order in which they can be removed: the others are of no use without `wal`. */

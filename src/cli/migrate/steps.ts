@@ -1,5 +1,5 @@
 // Shows the steps of `promhive migrate`, asks for confirmation, and runs them.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { Context } from './context.ts'
 import type { MigrateFlags } from './plan.ts'
 

@@ -1,7 +1,7 @@
 // Switches systemd between the old services (Prometheus and Alertmanager) and Promhive (`ownUnit`), for `promhive
 // migrate`. One side is enabled before the other is disabled, so a reboot during a migration brings a server back.
-import { PromhiveError } from '../../base/errors.ts'
-import type { Host } from '../../ports/host.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Host } from '../../core/ports/host.ts'
 import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
 import { serverOf } from '../tool/api-client.ts'
 import { blockOldUnits, unblockOldUnits } from './blocked-units.ts'

@@ -2,7 +2,7 @@
 //
 // The old units are the systemd services of Prometheus and Alertmanager that `promhive migrate` replaces. Their
 // `properties` are the output of `systemctl show`, with a line for each value of a repeated setting.
-import type { Account } from '../../ports/systemd.ts'
+import type { Account } from '../../core/ports/systemd.ts'
 import { argumentsText, inFile } from '../init/local-service.ts'
 import { unitFiles } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'

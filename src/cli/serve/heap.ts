@@ -1,6 +1,6 @@
 // Tunes V8's garbage collection to the memory limit of a server. Called after the server has loaded its code.
-import { limitGarbage } from '../../ports/node/garbage-limit.ts'
-import { growthPercent, setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
+import { limitGarbage } from '../../core/ports/node/garbage-limit.ts'
+import { growthPercent, setHeapFlags, setSmallHeapFlags } from '../../core/ports/node/heap-flags.js'
 
 const smallLimitBytes = 2 ** 31
 

@@ -4,18 +4,18 @@
 // For a quick start, modules are imported step by step, while the storage workers start and recover on other threads.
 import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { errnoOf } from '../../base/file-errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { errnoOf } from '../../core/base/file-errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
 import type { FeatureName } from '../../config/features.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
-import { nodeCompute } from '../../ports/node/compute.ts'
-import { nodeDisk } from '../../ports/node/disk.ts'
-import { flushLogs, nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
-import { loadMachineZone } from '../../ports/node/machine-zone.ts'
-import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
-import { nextTurn } from '../../ports/node/turn.ts'
-import type { AccessFile } from '../../access/access-file.ts'
+import { nodeCompute } from '../../core/ports/node/compute.ts'
+import { nodeDisk } from '../../core/ports/node/disk.ts'
+import { flushLogs, nodeLogger, type LogFormat, type LogLevel } from '../../core/ports/node/logger.ts'
+import { loadMachineZone } from '../../core/ports/node/machine-zone.ts'
+import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
+import { nextTurn } from '../../core/ports/node/turn.ts'
+import type { AccessFile } from '../../web/login/access-file.ts'
 import { serverAccess } from '../../server/access.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import type { PushgatewayServer } from '../../server/pushgateway/server.ts'
@@ -176,12 +176,12 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
 
   // Loading code blocks this thread, which also feeds the log to the recovering workers. So the server's largest
   // imports are loaded one by one, with a turn of the event loop in between
-  await import('../../api/prometheus/prometheus-api.ts')
+  await import('../../web/api/prometheus/prometheus-api.ts')
   await nextTurn()
   await import('../../server/prometheus/roles.ts')
   await nextTurn()
   const { Server } = await import('../../server/prometheus/server.ts')
-  const { nodeProfiler } = await import('../../ports/node/profiler.ts')
+  const { nodeProfiler } = await import('../../core/ports/node/profiler.ts')
 
   const profiler = nodeProfiler(compute, logger.child({ component: 'web' }))
   const pushgateway = await pushgatewayOf(settings, { access, member }, logger)

@@ -1,9 +1,9 @@
 // What the flags and the machine say about the number of storage workers.
-import { workersWithin } from '../../base/memory/memory-budget.ts'
-import { nodeDisk } from '../../ports/node/disk.ts'
+import { workersWithin } from '../../core/base/memory/memory-budget.ts'
+import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { budgetOf, type Settings } from '../../server/prometheus/settings.ts'
 import type { StorageOptions } from '../../server/storage/storage-options.ts'
-import { readWorkerCount } from '../../data-directory/worker-count.ts'
+import { readWorkerCount } from '../../storage/data-directory/worker-count.ts'
 
 /**
  * `workers` is the number of workers or, with `scaling`, the maximum up to which it follows the load. `first` is the

@@ -2,8 +2,8 @@
 // Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
-import { messageOf } from '../../base/errors.ts'
-import { smallest } from '../../base/extremes.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { smallest } from '../../core/base/extremes.ts'
 import { liveHive, shrink, type HiveLife } from '../../simulation/hive-life.ts'
 import { liveManagedHive } from '../../simulation/managed/managed-life.ts'
 import { natsAwayPlan, planOf, sizesOf, type HivePlan } from '../../simulation/plan.ts'

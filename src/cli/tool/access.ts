@@ -1,9 +1,9 @@
 // `token` and `check access`.
 import { hash, randomBytes } from 'node:crypto'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { readText } from '../../config/config-files.ts'
-import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
+import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
 /**

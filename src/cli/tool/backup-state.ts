@@ -1,14 +1,14 @@
 // Merges what the nodes store besides samples, for a backup. One node's state would not do: it may have missed changes,
 // or run no Alertmanager or Pushgateway.
 import { entryFiles, incidentsFile, originFile, pushedGroupsFile } from '../../../protocols/http/backup-responses.ts'
-import { silentLogger } from '../../base/logger.ts'
-import { DocumentFolder, type DocumentKind } from '../../documents/folder.ts'
-import { documentKinds } from '../../documents/kinds.ts'
-import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
-import { nodeClock } from '../../ports/node/clock.ts'
-import { groupKey } from '../../pushgateway/grouping.ts'
-import { readVersionedGroups, writeGroups } from '../../pushgateway/persistence.ts'
-import { mergeGroups, type VersionedGroup } from '../../pushgateway/versions.ts'
+import { silentLogger } from '../../core/base/logger.ts'
+import { DocumentFolder, type DocumentKind } from '../../config/saved/folder.ts'
+import { documentKinds } from '../../config/saved/kinds.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
+import { nodeClock } from '../../core/ports/node/clock.ts'
+import { groupKey } from '../../ingest/pushgateway/grouping.ts'
+import { readVersionedGroups, writeGroups } from '../../ingest/pushgateway/persistence.ts'
+import { mergeGroups, type VersionedGroup } from '../../ingest/pushgateway/versions.ts'
 
 /** @param parts the directories with the files of each node, which this may change. */
 export function mergeState(disk: Disk, parts: readonly string[], to: string): void {

@@ -1,8 +1,8 @@
 // `bucket mark` and `cleanup`, with the flags of `thanos tools bucket`. They work on the list of files, not on the
 // catalog, so that damaged blocks can be marked and removed too. Source: thanos cmd/thanos/tools_bucket.go,
 // pkg/compact/clean.go.
-import { PromhiveError } from '../../base/errors.ts'
-import { silentLogger } from '../../base/logger.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { silentLogger } from '../../core/base/logger.ts'
 import {
   abandonedAfterMs,
   markAsDamaged,
@@ -11,12 +11,12 @@ import {
   marks,
   removeMark,
   type Mark,
-} from '../../history/blocks/marks.ts'
-import { lacksDescription, removeBlocks, type BucketRemoval } from '../../history/blocks/remove.ts'
-import type { Bucket, BucketObject } from '../../history/buckets/bucket.ts'
-import { CatalogReader, readDeletionMark, stayingBlocks } from '../../history/catalog.ts'
-import { mergedFrom, SuccessorChecks } from '../../history/successors.ts'
-import { isUlid } from '../../tsdb/block/ulid.ts'
+} from '../../storage/bucket/blocks/marks.ts'
+import { lacksDescription, removeBlocks, type BucketRemoval } from '../../storage/bucket/blocks/remove.ts'
+import type { Bucket, BucketObject } from '../../storage/bucket/clients/bucket.ts'
+import { CatalogReader, readDeletionMark, stayingBlocks } from '../../storage/bucket/catalog.ts'
+import { mergedFrom, SuccessorChecks } from '../../storage/bucket/successors.ts'
+import { isUlid } from '../../storage/tsdb/block/ulid.ts'
 import { exitCodes } from './check/io.ts'
 import { bytesText, timeText } from './tsdb/table.ts'
 

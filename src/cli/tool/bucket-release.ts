@@ -1,9 +1,9 @@
 // `bucket release`: lets another server take the external labels of one that is gone
-// (src/history/identity/claimant.ts).
+// (src/storage/bucket/identity/claimant.ts).
 //
 // A server may write under its external labels only while it holds their claim, an object in the bucket. Each node of a
 // hive has one. This command checks that the holders have stopped, and marks their claims as released.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import {
   holdersOf,
   probe,
@@ -12,10 +12,10 @@ import {
   renewEveryMsUsual,
   runningAmong,
   type Claim,
-} from '../../history/identity/claims.ts'
-import { lineageOf } from '../../history/identity/lineage.ts'
+} from '../../storage/bucket/identity/claims.ts'
+import { lineageOf } from '../../storage/bucket/identity/lineage.ts'
 import { isKnown } from './bucket-rename-check.ts'
-import { labelsEqual, printLabels, type Labels } from '../../model/labels.ts'
+import { labelsEqual, printLabels, type Labels } from '../../core/model/labels.ts'
 import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'
 import { exitCodes } from './check/io.ts'

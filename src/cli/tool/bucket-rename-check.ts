@@ -4,12 +4,12 @@
 //
 // A rename of the kind `same` says that the external labels `from` and `to` are those of one server. The kind `copy`
 // says that `to` is a copy of that server, and does not own its blocks.
-import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
-import { interned } from '../../history/blocks/description.ts'
-import type { Catalog } from '../../history/catalog.ts'
-import { familyOf, holdersOf } from '../../history/identity/claims.ts'
-import { lineageOf, unlinkedRelatives } from '../../history/identity/lineage.ts'
-import { renameCommand, type Rename } from '../../history/identity/renames.ts'
+import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../core/model/labels.ts'
+import { interned } from '../../storage/bucket/blocks/description.ts'
+import type { Catalog } from '../../storage/bucket/catalog.ts'
+import { familyOf, holdersOf } from '../../storage/bucket/identity/claims.ts'
+import { lineageOf, unlinkedRelatives } from '../../storage/bucket/identity/lineage.ts'
+import { renameCommand, type Rename } from '../../storage/bucket/identity/renames.ts'
 
 type Change = Pick<Rename, 'from' | 'to'>
 

@@ -1,16 +1,16 @@
 // `bucket rename`: records whether two sets of external labels are those of one server
-// (src/history/identity/renames.ts).
+// (src/storage/bucket/identity/renames.ts).
 //
 // By default, the blocks with the labels --from then belong to the server with the labels --to. With --copy, that
 // server is only a copy of the original, which keeps its blocks.
-import { PromhiveError } from '../../base/errors.ts'
-import { deletionsPrefix } from '../../history/deletions.ts'
-import { holdersOf } from '../../history/identity/claims.ts'
-import { lineageOf } from '../../history/identity/lineage.ts'
-import { newRename } from '../../history/identity/label-change.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { deletionsPrefix } from '../../storage/bucket/deletions.ts'
+import { holdersOf } from '../../storage/bucket/identity/claims.ts'
+import { lineageOf } from '../../storage/bucket/identity/lineage.ts'
+import { newRename } from '../../storage/bucket/identity/label-change.ts'
 import { isKnown, objectionTo } from './bucket-rename-check.ts'
-import { putRename } from '../../history/identity/renames.ts'
-import { labelsEqual, printLabels } from '../../model/labels.ts'
+import { putRename } from '../../storage/bucket/identity/renames.ts'
+import { labelsEqual, printLabels } from '../../core/model/labels.ts'
 import { refuseIfRunning } from './bucket-release.ts'
 import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'

@@ -1,7 +1,7 @@
 // What the commands of `promhive tool` are declared with: shared flags, and parsers of their values.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { readGoDuration } from '../../model/go-duration.ts'
-import { parseDuration } from '../../model/duration.ts'
+import { readGoDuration } from '../../core/model/go-duration.ts'
+import { parseDuration } from '../../core/model/duration.ts'
 
 type Run = (...args: never[]) => Promise<number> | number
 /** Adds a command whose action returns the exit code. */

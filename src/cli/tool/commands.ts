@@ -2,9 +2,9 @@
 // The module of a command is loaded when the command runs, so that commands do not slow down each other's start.
 import { Command, Option } from 'commander'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { PromhiveError } from '../../base/errors.ts'
-import { printDuration } from '../../model/duration.ts'
-import type { MatchKind } from '../../model/matcher.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import type { MatchKind } from '../../core/model/matcher.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { promqlFeatures } from '../../promql/features.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'

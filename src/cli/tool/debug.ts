@@ -1,10 +1,10 @@
 // `debug pprof|metrics|all`: writes profiles and metrics of a server to an archive. Source: prometheus
 // cmd/promtool/debug.go, archive.go.
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { appendAll } from '../../base/append-all.ts'
-import { messageOf } from '../../base/errors.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import type { Http } from '../../ports/http.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import type { Http } from '../../core/ports/http.ts'
 import { checkProfile } from '../../../protocols/pprof/profile.ts'
 import { serverOf } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'

@@ -3,7 +3,7 @@
 import { lostMs } from '../../../actors/membership/timers.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 
 /**
  * Whether the drain of these nodes has ended. Throws UNAVAILABLE if it cannot end without a decision of the operator.

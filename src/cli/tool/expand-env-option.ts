@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { Option } from 'commander'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
-import type { Environment } from '../../yaml/environment.ts'
+import type { Environment } from '../../core/yaml/environment.ts'
 import { serviceArguments } from '../init/local-service.ts'
 import { serviceEnvironment } from '../init/service-environment.ts'
 

@@ -1,7 +1,7 @@
 // `promhive tool dashboards import`, and the connection to Grafana that `promhive try` shares with it.
-import { decodeText } from '../../base/text-file.ts'
-import { GrafanaApi } from '../../dashboards/grafana/api.ts'
-import { ImportedFiles } from '../../dashboards/grafana/imported-files.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { GrafanaApi } from '../../web/dashboards/grafana/api.ts'
+import { ImportedFiles } from '../../web/dashboards/grafana/imported-files.ts'
 import { serverOf } from './api-client.ts'
 import { exitCodes } from './check/io.ts'
 import { oneLine } from './terminal-text.ts'

@@ -1,7 +1,7 @@
 // Prints the difference between two values as one JSON text with colours, like promtool for the expected and the actual
 // result of a test: red for what only the first value has, green for what only the second has, and yellow for changes.
 // Source: github.com/nsf/jsondiff with its options for consoles.
-import { compareText, quote } from '../../model/labels.ts'
+import { compareText, quote } from '../../core/model/labels.ts'
 
 export type Shown = string | readonly Shown[] | Readonly<{ [key: string]: Shown }>
 

@@ -1,7 +1,7 @@
 // The entry points of `promhive tool` and of the other commands that are built with it. Each runs a command line to its
 // exit code.
 import { type Command, CommanderError } from 'commander'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { joinCommand } from '../join/commands.ts'
 import { exitCodes } from './check/io.ts'
 import { clusterCommands } from './cluster.ts'

@@ -1,9 +1,9 @@
 // `push metrics`: sends text expositions as remote write requests. Source: prometheus cmd/promtool/metrics.go,
 // util/fmtutil.
 import snappy from 'snappyjs'
-import { appendAll } from '../../base/append-all.ts'
-import { messageOf } from '../../base/errors.ts'
-import { decodeJsonText } from '../../base/text-file.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { decodeJsonText } from '../../core/base/text-file.ts'
 import {
   compareText,
   labelsFrom,
@@ -13,10 +13,10 @@ import {
   metricName,
   withoutLabels,
   type Labels,
-} from '../../model/labels.ts'
-import type { MetricType } from '../../model/metadata.ts'
-import { formatFloatG, parseGoFloat } from '../../model/number-text.ts'
-import type { Http, HttpResponse, HttpClient } from '../../ports/http.ts'
+} from '../../core/model/labels.ts'
+import type { MetricType } from '../../core/model/metadata.ts'
+import { formatFloatG, parseGoFloat } from '../../core/model/number-text.ts'
+import type { Http, HttpResponse, HttpClient } from '../../core/ports/http.ts'
 import { plainReading, readTextEntries } from '../../../protocols/exposition/entries.ts'
 import {
   encodeWriteV1,
@@ -24,10 +24,10 @@ import {
   type SentMetadata,
   type SentSeries,
 } from '../../../protocols/remote/write-encode.ts'
-import { statusText } from '../../scrape/status-text.ts'
+import { statusText } from '../../ingest/scrape/status-text.ts'
 import { serverOf } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
-import { doubledWaitMs } from '../../base/back-off.ts'
+import { doubledWaitMs } from '../../core/base/back-off.ts'
 
 export type PushOptions = Readonly<{
   url: string

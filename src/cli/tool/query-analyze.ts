@@ -1,9 +1,9 @@
 // `query analyze`: shows how many buckets of histograms have observations over time. Source: prometheus
 // cmd/promtool/analyze.go.
 import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
-import { messageOf } from '../../base/errors.ts'
-import { pushTo } from '../../base/multi-map.ts'
-import { parseGoFloat } from '../../model/number-text.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { pushTo } from '../../core/base/multi-map.ts'
+import { parseGoFloat } from '../../core/model/number-text.ts'
 import { ApiClient, readTime, secondsText, type ApiServer } from './api-client.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { labelSetText, metricText, type QueryIo } from './query.ts'

@@ -1,11 +1,11 @@
 // `query instant|range|series|labels`. Source: prometheus cmd/promtool/query.go. Values are formatted as in
 // prometheus/common's model.
 import type { QueryData, WireBucket, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { escapeJson } from '../../base/escapes.ts'
-import { compareText, quote } from '../../model/labels.ts'
-import { formatFloatF, formatFloatG, parseGoFloat } from '../../model/number-text.ts'
-import type { Http } from '../../ports/http.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { escapeJson } from '../../core/base/escapes.ts'
+import { compareText, quote } from '../../core/model/labels.ts'
+import { formatFloatF, formatFloatG, parseGoFloat } from '../../core/model/number-text.ts'
+import type { Http } from '../../core/ports/http.ts'
 import { ApiClient, readNamedTime, secondsText, type ApiResponse, type ApiServer } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 

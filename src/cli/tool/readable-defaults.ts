@@ -1,7 +1,7 @@
 // Prints the defaults of flags in --help as a user would type them. Commander itself prints JSON, such as `30000` for
 // 30 seconds, and also prints `""` and `false`.
 import type { HelpConfiguration, Option } from 'commander'
-import { printDuration } from '../../model/duration.ts'
+import { printDuration } from '../../core/model/duration.ts'
 
 /** For `configureHelp`. Subcommands inherit it. */
 export const readableDefaults = {

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { json } from 'node:stream/consumers'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { ReloadResult } from '../../server/reload-socket.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 

@@ -1,7 +1,7 @@
 // `promhive tool test promql FILE…`: runs scripts in the promqltest language.
 import { readFileSync } from 'node:fs'
-import { messageOf } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { runScript, type ScriptOutcome } from '../../promql/promqltest/runner.ts'
 
 export type FileReport = {

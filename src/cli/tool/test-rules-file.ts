@@ -1,12 +1,12 @@
 // Parses files with unit tests for rules. Every problem has a position. Source: prometheus cmd/promtool/unittest.go.
-import { parseRfc3339 } from '../../api/prometheus/time-text.ts'
-import type { ConfigProblem } from '../../schema/problem.ts'
-import { Reader, bool, duration, field, float, labelSet, list, map, struct, text } from '../../schema/schema.ts'
-import type { ValueOf } from '../../schema/schema.ts'
-import { isNull } from '../../yaml/scalar.ts'
-import { parseYaml } from '../../yaml/tree.ts'
-import { quote } from '../../model/labels.ts'
-import { parseGoFloat } from '../../model/number-text.ts'
+import { parseRfc3339 } from '../../web/api/prometheus/time-text.ts'
+import type { ConfigProblem } from '../../core/schema/problem.ts'
+import { Reader, bool, duration, field, float, labelSet, list, map, struct, text } from '../../core/schema/schema.ts'
+import type { ValueOf } from '../../core/schema/schema.ts'
+import { isNull } from '../../core/yaml/scalar.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
+import { quote } from '../../core/model/labels.ts'
+import { parseGoFloat } from '../../core/model/number-text.ts'
 
 const inputSeries = struct('main.series', { series: field(text()), values: field(text()) })
 const expectedAlert = struct('main.alert', {

@@ -1,8 +1,8 @@
 // The command line of `promhive try`.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { parseFlags, type FlagValues } from '../../config/flag-parser.ts'
 import { printFlagHelp, type CommandHelp } from '../../config/help/flag-help.ts'
-import { divideArguments, trialFlagTable, type TrialArguments } from '../../trial/flags.ts'
+import { divideArguments, trialFlagTable, type TrialArguments } from '../../analysis/trial/flags.ts'
 
 const about = `Shows Promhive on the data of a running Prometheus, and compares the two. It
 notifies nobody, and writes only to a temporary directory.

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { measureSpace } from '../../ports/node/disk-space.ts'
+import { measureSpace } from '../../core/ports/node/disk-space.ts'
 
 const bytesAlwaysAllowed = 2 * 2 ** 30
 /** On a large disk, a trial may also take this share of the free space, so that it lasts for days. */

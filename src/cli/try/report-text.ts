@@ -17,7 +17,7 @@ import {
   type Remark,
   type TrialReport,
 } from '../../../protocols/http/trial.ts'
-import { largest, smallest } from '../../base/extremes.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 
 /**

@@ -2,13 +2,13 @@
 // flags (`given.applied`), what Prometheus reports of itself (`facts`), and the trial's own paths and addresses.
 import { writeFileSync } from 'node:fs'
 import type { Remark } from '../../../protocols/http/trial.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { parseServeFlags } from '../../config/serve-flags.ts'
-import { printDuration } from '../../model/duration.ts'
+import { printDuration } from '../../core/model/duration.ts'
 import { checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
-import type { GivenFlag, TrialArguments } from '../../trial/flags.ts'
-import { featuresOf } from '../../trial/obstacles.ts'
-import type { PrometheusFacts } from '../../trial/source/prometheus.ts'
+import type { GivenFlag, TrialArguments } from '../../analysis/trial/flags.ts'
+import { featuresOf } from '../../analysis/trial/obstacles.ts'
+import type { PrometheusFacts } from '../../analysis/trial/source/prometheus.ts'
 import { freePort } from '../free-port.ts'
 
 /** `scrapes`: the trial scrapes targets itself. `switchedOff`: the given flags that are not applied. */

@@ -1,6 +1,6 @@
 // What a running trial prints. Progress goes to standard error, so that standard output has only the reports.
 import { isDifference, verdicts, type TrialReport } from '../../../protocols/http/trial.ts'
-import { samplesPerSecond } from '../../trial/source/pace.ts'
+import { samplesPerSecond } from '../../analysis/trial/source/pace.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { toolIo } from '../tool/tool-io.ts'
 import { itemLines, reportText } from './report-text.ts'

@@ -1,23 +1,37 @@
 // Converts the text of alertmanager.yml to one frozen value, or to a list of problems. Source: alertmanager
 // config/config.go.
-import type { EventOutputOptions } from '../../alerting/events/output.ts'
-import type { InhibitRuleOptions } from '../../alerting/muting/inhibition.ts'
-import type { TimeInterval } from '../../alerting/muting/time-intervals.ts'
-import { Route, type RouteOptions } from '../../alerting/routing/route.ts'
-import type { TemplateFile } from '../../alerting/templates/templates.ts'
-import { labelsKey, quote } from '../../model/labels.ts'
-import { printYaml } from '../../schema/dump.ts'
-import type { ConfigProblem } from '../../schema/problem.ts'
+import type { EventOutputOptions } from '../../alerting/alertmanager/events/output.ts'
+import type { InhibitRuleOptions } from '../../alerting/alertmanager/muting/inhibition.ts'
+import type { TimeInterval } from '../../alerting/alertmanager/muting/time-intervals.ts'
+import { Route, type RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
+import type { TemplateFile } from '../../alerting/alertmanager/templates/templates.ts'
+import { labelsKey, quote } from '../../core/model/labels.ts'
+import { printYaml } from '../../core/schema/dump.ts'
+import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { baseDirectoryOf, readText } from '../config-files.ts'
-import { checkReceiverGlobals, receiverGlobalFields } from '../../alerting/receivers/global.ts'
-import { inheritReceiver, receiverConfig, type ReceiverOptions } from '../../alerting/receivers/receiver.ts'
-import { always, duration, field, filePath, list, optional, Reader, struct, type ValueOf } from '../../schema/schema.ts'
+import { checkReceiverGlobals, receiverGlobalFields } from '../../alerting/alertmanager/receivers/global.ts'
+import {
+  inheritReceiver,
+  receiverConfig,
+  type ReceiverOptions,
+} from '../../alerting/alertmanager/receivers/receiver.ts'
+import {
+  always,
+  duration,
+  field,
+  filePath,
+  list,
+  optional,
+  Reader,
+  struct,
+  type ValueOf,
+} from '../../core/schema/schema.ts'
 import { finishTracing, tracingConfig, type TracingOptions } from '../storage-config.ts'
-import { isNull } from '../../yaml/scalar.ts'
-import { finishSteps } from '../../base/steps.ts'
-import { expandEnvironment, type Environment } from '../../yaml/environment.ts'
-import { printFlow } from '../../yaml/flow.ts'
-import { parseYaml, type YamlTree } from '../../yaml/tree.ts'
+import { isNull } from '../../core/yaml/scalar.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import { expandEnvironment, type Environment } from '../../core/yaml/environment.ts'
+import { printFlow } from '../../core/yaml/flow.ts'
+import { parseYaml, type YamlTree } from '../../core/yaml/tree.ts'
 import { eventRecorderConfig, toEventOutputs } from './event-recorder-config.ts'
 import type { MatcherReading } from './matchers-config.ts'
 import {
@@ -29,7 +43,7 @@ import {
   type RouteValue,
 } from './route-config.ts'
 import { muteTimeIntervalList, timeIntervalList, toTimeIntervals } from './time-config.ts'
-import { missingFlagWarnings, variableUseOf, type VariableUse } from '../../schema/variables.ts'
+import { missingFlagWarnings, variableUseOf, type VariableUse } from '../../core/schema/variables.ts'
 
 /** A loaded configuration. It never changes; a reload creates a new one. */
 export type AlertmanagerConfig = Readonly<{

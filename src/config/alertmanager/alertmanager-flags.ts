@@ -6,7 +6,7 @@ import { parseFlags } from '../flag-parser.ts'
 import type { FlagValues } from '../flag-parser.ts'
 import { printFlagHelp } from '../help/flag-help.ts'
 import { alertmanagerHelp } from '../help/server-help.ts'
-import { regexProblem } from '../../model/regex.ts'
+import { regexProblem } from '../../core/model/regex.ts'
 import {
   expandEnvFlag,
   loggingFlags,

@@ -1,11 +1,11 @@
 // The file of --cluster.tls-config: certificates for both sides of connections between peers. Source: alertmanager
 // cluster/tls_config.go.
-import type { TlsOptions } from '../../model/http-options.ts'
-import { parseYaml } from '../../yaml/tree.ts'
-import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
-import type { ConfigProblem } from '../../schema/problem.ts'
+import type { TlsOptions } from '../../core/model/http-options.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
+import { tlsConfig, toTlsOptions } from '../../core/schema/http-client.ts'
+import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { baseDirectoryOf } from '../config-files.ts'
-import { field, optional, Reader, struct } from '../../schema/schema.ts'
+import { field, optional, Reader, struct } from '../../core/schema/schema.ts'
 import { checkTls, tlsServerConfig, type WebConfigChecks } from '../web-config.ts'
 
 const clusterTlsConfig = struct('cluster.TLSTransportConfig', {

@@ -4,13 +4,13 @@ import {
   type EventOutputOptions,
   type KafkaOutputOptions,
   type WebhookOutputOptions,
-} from '../../alerting/events/output.ts'
-import { quote } from '../../model/labels.ts'
-import { tlsConfig, toHttpClientOptions, toTlsOptions, type HttpClientValue } from '../../schema/http-client.ts'
-import { defaultHttpClientOptions } from '../../model/http-options.ts'
-import { commonFields, secretUrl } from '../../alerting/receivers/fields.ts'
-import { bool, duration, field, filePath, int, list, struct, text } from '../../schema/schema.ts'
-import type { ValueOf } from '../../schema/schema.ts'
+} from '../../alerting/alertmanager/events/output.ts'
+import { quote } from '../../core/model/labels.ts'
+import { tlsConfig, toHttpClientOptions, toTlsOptions, type HttpClientValue } from '../../core/schema/http-client.ts'
+import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
+import { commonFields, secretUrl } from '../../alerting/alertmanager/receivers/fields.ts'
+import { bool, duration, field, filePath, int, list, struct, text } from '../../core/schema/schema.ts'
+import type { ValueOf } from '../../core/schema/schema.ts'
 
 const fileOutput = struct(
   'eventrecorder.plain',

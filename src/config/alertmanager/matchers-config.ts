@@ -1,11 +1,16 @@
 // Types of values that only alertmanager.yml has: lists of matchers, and their older form, maps.
-import { messageOf } from '../../base/errors.ts'
-import { readMatchers, printMatcher, sortMatchers, type MatcherMode } from '../../alerting/matching/matchers.ts'
-import { isLegacyLabelName, quote } from '../../model/labels.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
-import { compileAlertMatcher } from '../../alerting/matching/compile.ts'
-import { list, map, text } from '../../schema/schema.ts'
-import type { Schema } from '../../schema/schema.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import {
+  readMatchers,
+  printMatcher,
+  sortMatchers,
+  type MatcherMode,
+} from '../../alerting/alertmanager/matching/matchers.ts'
+import { isLegacyLabelName, quote } from '../../core/model/labels.ts'
+import type { CompiledMatcher } from '../../core/model/matching.ts'
+import { compileAlertMatcher } from '../../alerting/alertmanager/matching/compile.ts'
+import { list, map, text } from '../../core/schema/schema.ts'
+import type { Schema } from '../../core/schema/schema.ts'
 
 /**
  * How names and matchers are parsed. `warn` is called for texts that have another meaning, or are invalid, in the newer

@@ -1,11 +1,22 @@
 // `route` and `inhibit_rules` of alertmanager.yml. Source: alertmanager config.Route, config/common.InhibitRule.
-import { isLabelName } from '../../alerting/matching/matchers.ts'
-import type { InhibitRuleOptions } from '../../alerting/muting/inhibition.ts'
-import type { RouteOptions } from '../../alerting/routing/route.ts'
-import { quote } from '../../model/labels.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
-import { always, bool, duration, field, list, map, nullableList, optional, struct, text } from '../../schema/schema.ts'
-import type { Reader, Schema, StructSchema, ValueOf } from '../../schema/schema.ts'
+import { isLabelName } from '../../alerting/alertmanager/matching/matchers.ts'
+import type { InhibitRuleOptions } from '../../alerting/alertmanager/muting/inhibition.ts'
+import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
+import { quote } from '../../core/model/labels.ts'
+import type { CompiledMatcher } from '../../core/model/matching.ts'
+import {
+  always,
+  bool,
+  duration,
+  field,
+  list,
+  map,
+  nullableList,
+  optional,
+  struct,
+  text,
+} from '../../core/schema/schema.ts'
+import type { Reader, Schema, StructSchema, ValueOf } from '../../core/schema/schema.ts'
 import { allMatchers, matcherList, matchMap, matchRegexMap, type MatcherReading } from './matchers-config.ts'
 
 /** A route in the form of the file. */

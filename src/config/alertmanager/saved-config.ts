@@ -5,15 +5,15 @@
 //
 // It inherits nothing from the configuration file, and must not name anything of the machine: files, the environment,
 // or its cloud login.
-import { noEventOutputs } from '../../alerting/events/output.ts'
-import type { MatcherMode } from '../../alerting/matching/matchers.ts'
-import type { Destinations } from '../../alerting/receivers/destinations.ts'
-import { entriesOf, urlKeys } from '../../alerting/receivers/addresses.ts'
-import type { ReceiverOptions } from '../../alerting/receivers/receiver.ts'
-import { savedRoutesLimits } from '../../base/limits.ts'
-import { Secret } from '../../base/secret.ts'
-import { field, map, Reader, struct, text, type Where } from '../../schema/schema.ts'
-import { parseYaml } from '../../yaml/tree.ts'
+import { noEventOutputs } from '../../alerting/alertmanager/events/output.ts'
+import type { MatcherMode } from '../../alerting/alertmanager/matching/matchers.ts'
+import type { Destinations } from '../../alerting/alertmanager/receivers/destinations.ts'
+import { entriesOf, urlKeys } from '../../alerting/alertmanager/receivers/addresses.ts'
+import type { ReceiverOptions } from '../../alerting/alertmanager/receivers/receiver.ts'
+import { savedRoutesLimits } from '../../core/base/limits.ts'
+import { Secret } from '../../core/base/secret.ts'
+import { field, map, Reader, struct, text, type Where } from '../../core/schema/schema.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
 import { finishTracing } from '../storage-config.ts'
 import { parseAlertmanagerConfig, type AlertmanagerLoadResult, type AlertmanagerValue } from './alertmanager-config.ts'
 import { toEventOutputs } from './event-recorder-config.ts'
@@ -94,7 +94,7 @@ function checkLimits(value: AlertmanagerValue, reader: Reader): void {
 
 /**
  * Tells the author early about destinations that would be refused. They are enforced in
- * src/alerting/receivers/confined-ports.ts.
+ * src/alerting/alertmanager/receivers/confined-ports.ts.
  */
 function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | null, reader: Reader): void {
   const report = (entry: object, where: Where, problem: string | null = null): void => {

@@ -1,9 +1,13 @@
 // `time_intervals` of alertmanager.yml, and its older name `mute_time_intervals`. Source: alertmanager
 // timeinterval/timeinterval.go.
-import { isLocation, type InclusiveRange, type TimeInterval } from '../../alerting/muting/time-intervals.ts'
-import { FlowList } from '../../schema/dump.ts'
-import { always, field, list, nullableList, optional, struct, text } from '../../schema/schema.ts'
-import type { Schema, ValueOf } from '../../schema/schema.ts'
+import {
+  isLocation,
+  type InclusiveRange,
+  type TimeInterval,
+} from '../../alerting/alertmanager/muting/time-intervals.ts'
+import { FlowList } from '../../core/schema/dump.ts'
+import { always, field, list, nullableList, optional, struct, text } from '../../core/schema/schema.ts'
+import type { Schema, ValueOf } from '../../core/schema/schema.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const months = [

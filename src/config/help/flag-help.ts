@@ -1,5 +1,5 @@
 // The text of --help for commands whose flags are in a table. docs/reference/ is generated from the same descriptions.
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 import type { FlagKind, FlagSpec } from '../flag-parser.ts'
 
 export type FlagTopic = Readonly<{

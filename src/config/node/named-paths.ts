@@ -2,12 +2,12 @@
 // on a configuration that is invalid, or of a newer release.
 import { dirname, isAbsolute, resolve } from 'node:path'
 import type { NamedPaths } from '../../../protocols/bus/member-messages.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import { finishSteps } from '../../base/steps.ts'
-import { decodeText } from '../../base/text-file.ts'
-import { expandEnvironment, type Environment } from '../../yaml/environment.ts'
-import { isNull } from '../../yaml/scalar.ts'
-import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { expandEnvironment, type Environment } from '../../core/yaml/environment.ts'
+import { isNull } from '../../core/yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
 import type { ConfigFiles } from '../config-files.ts'
 import type { ServeFlags } from '../serve-flags.ts'
 

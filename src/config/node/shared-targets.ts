@@ -6,9 +6,9 @@ import { hash } from 'node:crypto'
 import { lstatSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { TargetFile } from '../../../protocols/bus/member-messages.ts'
-import { unlessAbsent } from '../../base/file-errors.ts'
+import { unlessAbsent } from '../../core/base/file-errors.ts'
 import { removedSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
-import { pathExists } from '../../ports/node/exists.ts'
+import { pathExists } from '../../core/ports/node/exists.ts'
 
 const fileBytesMax = 1 << 20
 

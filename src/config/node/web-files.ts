@@ -1,13 +1,13 @@
 // Reads --web.config.file for the HTTP edge, again whenever it has changed.
 import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, DEFAULT_CIPHERS } from 'node:tls'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
-import { ciphersAsInGo } from '../../model/tls-as-in-go.ts'
-import { printProblem } from '../../schema/problem.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { ciphersAsInGo } from '../../core/model/tls-as-in-go.ts'
+import { printProblem } from '../../core/schema/problem.ts'
 import { parseWebConfig } from '../web-config.ts'
 
-/** Implements `WebFiles` of src/api/edge/web-options.ts. */
+/** Implements `WebFiles` of src/web/api/edge/web-options.ts. */
 export const webFiles = {
   version(path: string): string {
     const { mtimeMs, size, ino } = statSync(path)

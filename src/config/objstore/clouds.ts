@@ -1,8 +1,8 @@
 // Buckets in Google's and Microsoft's clouds, with Thanos' configuration.
 // Source: thanos-io/objstore providers/gcs.Config, providers/azure.Config.
-import { Secret } from '../../base/secret.ts'
+import { Secret } from '../../core/base/secret.ts'
 import { attemptsOf, bucketDuration, httpConfig, retryPolicy, toTransport, type RetryPolicy } from './http.ts'
-import { bool, field, int, secret, struct, text, type Report, type ValueOf } from '../../schema/schema.ts'
+import { bool, field, int, secret, struct, text, type Report, type ValueOf } from '../../core/schema/schema.ts'
 
 export type GcsOptions = Readonly<ReturnType<typeof gcsOptions>>
 

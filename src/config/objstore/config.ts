@@ -1,8 +1,8 @@
 // The file of --objstore.config-file, in Thanos' format. Source: thanos-io/objstore client.BucketConfig,
 // providers/s3.Config, providers/filesystem.Config.
-import { quote } from '../../model/labels.ts'
-import { isNull } from '../../yaml/scalar.ts'
-import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
+import { quote } from '../../core/model/labels.ts'
+import { isNull } from '../../core/yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
 import { baseDirectoryOf } from '../config-files.ts'
 import {
   azureConfig,
@@ -42,9 +42,9 @@ import {
   s3Options,
   type S3Options,
 } from './s3.ts'
-import type { ConfigProblem } from '../../schema/problem.ts'
-import { field, Reader, struct, text, type Report, type Schema } from '../../schema/schema.ts'
-import { neverExpandedWarnings, otherSyntaxWarnings } from '../../schema/variables.ts'
+import type { ConfigProblem } from '../../core/schema/problem.ts'
+import { field, Reader, struct, text, type Report, type Schema } from '../../core/schema/schema.ts'
+import { neverExpandedWarnings, otherSyntaxWarnings } from '../../core/schema/variables.ts'
 
 /** The kind `s3` includes other clouds with the same protocol. */
 export type ObjstoreConfig =

@@ -1,8 +1,8 @@
 // `http_config` and retries of a bucket, which all clouds share. Source: thanos-io/objstore exthttp.HTTPConfig.
-import { parseDuration } from '../../model/duration.ts'
-import { cloudHttpClientOptions, type HttpClientOptions } from '../../model/http-options.ts'
-import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
-import { bool, field, goDuration, int, struct, type Schema, type ValueOf } from '../../schema/schema.ts'
+import { parseDuration } from '../../core/model/duration.ts'
+import { cloudHttpClientOptions, type HttpClientOptions } from '../../core/model/http-options.ts'
+import { tlsConfig, toTlsOptions } from '../../core/schema/http-client.ts'
+import { bool, field, goDuration, int, struct, type Schema, type ValueOf } from '../../core/schema/schema.ts'
 
 /** When a failed request is sent again. */
 export type RetryPolicy = Readonly<{

@@ -1,5 +1,5 @@
 // Buckets in Oracle's cloud and in OpenStack. Source: thanos-io/objstore providers/oci.Config, providers/swift.Config.
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 import { attemptsOf, httpConfig, httpFields, retryPolicy, toTransport } from './http.ts'
 import {
   bool,
@@ -12,7 +12,7 @@ import {
   text,
   type Report,
   type ValueOf,
-} from '../../schema/schema.ts'
+} from '../../core/schema/schema.ts'
 
 export type OciOptions = Readonly<ReturnType<typeof ociOptions>>
 

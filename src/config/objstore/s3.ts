@@ -1,12 +1,12 @@
 // Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config,
 // cos.Config, oss.Config, bos.Config, obs.Config.
-import type { Secret } from '../../base/secret.ts'
-import type { SigV4Options } from '../../model/http-options.ts'
-import { quote } from '../../model/labels.ts'
-import { redactUrl } from '../../model/net/url.ts'
+import type { Secret } from '../../core/base/secret.ts'
+import type { SigV4Options } from '../../core/model/http-options.ts'
+import { quote } from '../../core/model/labels.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
 import { attemptsOf, httpConfig, retryPolicy, toTransport, type BucketTransport } from './http.ts'
-import { bool, field, int, map, secret, struct, text, type Report, type ValueOf } from '../../schema/schema.ts'
-import { sigv4Config, toSigV4Options } from '../../schema/sigv4.ts'
+import { bool, field, int, map, secret, struct, text, type Report, type ValueOf } from '../../core/schema/schema.ts'
+import { sigv4Config, toSigV4Options } from '../../core/schema/sigv4.ts'
 
 export type S3Options = BucketTransport &
   Readonly<{

@@ -1,13 +1,13 @@
 // Watches the AlertmanagerConfigs on the API server, and provides the sections that they add to alertmanager.yml.
 // An unusable one is left out and reported.
-import { messageOf } from '../base/errors.ts'
-import type { MetricsRegistry, Numbers } from '../base/metrics.ts'
-import { kubernetesAccess, type Access } from '../discovery/kubernetes/access.ts'
-import { Collection, type CollectionOptions, type RawObject } from '../discovery/kubernetes/collection.ts'
-import type { DiscoveryPorts } from '../discovery/mechanism.ts'
-import { defaultHttpClientOptions } from '../model/http-options.ts'
-import { compareText } from '../model/labels.ts'
-import type { Timer } from '../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
+import { kubernetesAccess, type Access } from '../../ingest/discovery/kubernetes/access.ts'
+import { Collection, type CollectionOptions, type RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
+import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
+import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
+import { compareText } from '../../core/model/labels.ts'
+import type { Timer } from '../../core/ports/clock.ts'
 import {
   alertmanagerSections,
   type AlertmanagerConfigSpec,

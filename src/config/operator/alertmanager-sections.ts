@@ -2,7 +2,7 @@
 // with the names of the namespace and the resource, and its routes and inhibition rules apply only to alerts of its
 // namespace.
 // Source: prometheus-operator pkg/alertmanager/amcfg.go.
-import { isLegacyLabelName } from '../model/labels.ts'
+import { isLegacyLabelName } from '../../core/model/labels.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
 import { snakeCase, within, type Assets, type KeyOf, type Section } from './resource.ts'
 

@@ -1,7 +1,7 @@
 // Secrets and ConfigMaps that resources name. Each is watched separately, so that the service account needs rights only
 // for these.
-import { PromhiveError } from '../base/errors.ts'
-import type { Collection, RawObject } from '../discovery/kubernetes/collection.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Collection, RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 import type { Assets, KeyOf } from './resource.ts'
 
 type Values = Readonly<Record<string, string>>

@@ -1,10 +1,10 @@
 // Writes to the status of each resource whether it is used: into `status.bindings`, as prometheus-operator does, where
 // `kubectl get -o yaml` shows it. All nodes of a hive write the same binding, so each waits a different time, and
 // writes only if the binding is still missing.
-import { crc32c } from '../base/crc32c.ts'
-import { utf8Bytes } from '../base/bytes.ts'
-import { messageOf } from '../base/errors.ts'
-import { pause } from '../ports/pause.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { pause } from '../../core/ports/pause.ts'
 import type { EventPorts } from './events.ts'
 import { resourcePaths } from './kinds.ts'
 import type { Binding, Resource } from './resource.ts'

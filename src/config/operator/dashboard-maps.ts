@@ -1,10 +1,10 @@
 // Dashboards in ConfigMaps, which other charts provide for the sidecar of Grafana's chart.
 // They are found by the same label, and their folder by the same annotation.
-import { kubernetesAccess, type Access } from '../discovery/kubernetes/access.ts'
-import { Collection, type RawObject } from '../discovery/kubernetes/collection.ts'
-import type { DiscoveryPorts } from '../discovery/mechanism.ts'
-import { defaultHttpClientOptions } from '../model/http-options.ts'
-import { compareText } from '../model/labels.ts'
+import { kubernetesAccess, type Access } from '../../ingest/discovery/kubernetes/access.ts'
+import { Collection, type RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
+import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
+import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
+import { compareText } from '../../core/model/labels.ts'
 
 export type DashboardMapOptions = Readonly<{
   /** Label selector as in `kubectl --selector`: `grafana_dashboard`, or `grafana_dashboard=1`. */

@@ -1,11 +1,11 @@
 // Creates a Kubernetes event for a resource that cannot be used, which `kubectl describe` shows.
 // All nodes of a hive give the event the same name, so the API server keeps only the first.
-import { crc32c } from '../base/crc32c.ts'
-import { utf8Bytes } from '../base/bytes.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { HttpClient } from '../ports/http.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { HttpClient } from '../../core/ports/http.ts'
 import { apiVersionOf } from './kinds.ts'
 import type { Resource } from './resource.ts'
 

@@ -1,6 +1,6 @@
 // Decides which resources may name files of the pod. A resource also says where to send a file's content, so its author
 // could read the token of the service account, and with it every Secret that the pod may read.
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { snakeCase } from './resource.ts'
 
 export type FileAccess = Readonly<{

@@ -1,7 +1,7 @@
 // Converts a ServiceMonitor or PodMonitor to one scrape job for each endpoint, as prometheus-operator does, but without
 // the rules that divide targets between shards. Source: prometheus-operator pkg/prometheus/promcfg.go.
-import { PromhiveError } from '../base/errors.ts'
-import { sanitized } from '../discovery/meta-labels.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { sanitized } from '../../ingest/discovery/meta-labels.ts'
 import type { Assets, Resource, Section } from './resource.ts'
 import {
   copy,

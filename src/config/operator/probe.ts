@@ -1,6 +1,6 @@
 // Converts a Probe to a scrape job of a prober, such as the blackbox exporter. The probed targets come from a list or
 // from ingresses.
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
 import { at } from './monitors.ts'
 import type { Relabeling } from './relabeling.ts'

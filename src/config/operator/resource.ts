@@ -1,6 +1,6 @@
 // The resources of prometheus-operator that say what to scrape and which rules to evaluate, as the API server returns
 // them. It has checked them against their definitions; any remaining error affects only the resource itself.
-import type { RawObject } from '../discovery/kubernetes/collection.ts'
+import type { RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 
 /** A section of prometheus.yml, with the names of the file. */
 export type Section = Readonly<Record<string, unknown>>

@@ -1,5 +1,5 @@
 // Shared parts of the scrape jobs for all kinds of resources.
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
 import { withNamespaceLabel } from './namespace-label.ts'
 import { relabelRules, type Relabeling } from './relabeling.ts'

@@ -1,6 +1,6 @@
 // Parses label selectors in the text format of kubectl: `release=main,tier in (a,b),!legacy`. Source: apimachinery
 // labels.Parse.
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { LabelSelector } from './selector.ts'
 
 const key = String.raw`(?:[a-z0-9][-a-z0-9.]*/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?`

@@ -1,9 +1,9 @@
 // Label selectors of Kubernetes: matches them against labels, and converts them to text for the API server and to
 // relabelling rules.
 // Source: apimachinery meta/v1.LabelSelector.
-import { PromhiveError } from '../base/errors.ts'
-import { sanitized } from '../discovery/meta-labels.ts'
-import { compareText } from '../model/labels.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { sanitized } from '../../ingest/discovery/meta-labels.ts'
+import { compareText } from '../../core/model/labels.ts'
 import type { Section } from './resource.ts'
 
 export type LabelSelector = Readonly<{

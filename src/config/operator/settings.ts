@@ -4,7 +4,7 @@ import type { Authorization, HttpClient, TlsConfig } from './http-client.ts'
 import type { Relabeling } from './relabeling.ts'
 import { given, sameFields, type MonitorKind, type Resource, type Section } from './resource.ts'
 import { selects, selectorText, type LabelSelector } from './selector.ts'
-import { readSize } from '../schema/quantity.ts'
+import { readSize } from '../../core/schema/quantity.ts'
 
 const limitKeys = {
   sampleLimit: 'sample_limit',

@@ -1,11 +1,11 @@
 // A directory with one file for each document, and the history of those that were saved through the server.
 // A file is replaced atomically, and never before its previous text is in the history.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Clock } from '../ports/clock.ts'
-import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { hashOf, VersionHistory } from './history.ts'
-import type { Version } from '../../protocols/bus/document-messages.ts'
+import type { Version } from '../../../protocols/bus/document-messages.ts'
 
 export type FolderDependencies = Readonly<{ disk: Disk; clock: Pick<Clock, 'nowMs'>; logger: Logger }>
 

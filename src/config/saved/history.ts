@@ -5,14 +5,14 @@
 //                                     the newest first
 //   ‹directory›/‹name›/spare.json     a copy of the index, because nothing else has the owner and name of a document
 //   ‹directory›/‹name›/‹hash›.json    a text, in any format; it is written before the index that refers to it
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { isShortage } from '../base/file-errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { count, flag, list, object, text, textOf, withDefault } from '../base/shape.ts'
-import { xxhash64 } from '../base/xxhash64.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
-import type { Version } from '../../protocols/bus/document-messages.ts'
+import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { isShortage } from '../../core/base/file-errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { count, flag, list, object, text, textOf, withDefault } from '../../core/base/shape.ts'
+import { xxhash64 } from '../../core/base/xxhash64.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
+import type { Version } from '../../../protocols/bus/document-messages.ts'
 
 export const versionsKept = 20
 const indexVersion = 1

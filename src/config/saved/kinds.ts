@@ -1,7 +1,7 @@
 // The kinds of documents that users save through the server, and where they are stored. None is below `promhive/`,
 // which is emptied when a node joins another hive.
-import { limits } from '../base/limits.ts'
-import type { Disk } from '../ports/disk.ts'
+import { limits } from '../../core/base/limits.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { DocumentFolder, type DocumentKind, type FolderDependencies } from './folder.ts'
 import { nameOf } from './history.ts'
 

@@ -4,13 +4,13 @@
 //
 // The `of…` generators find every use of a behaviour that has changed in some release. Only the changes that are newer
 // than the old server are returned. changes.ts describes each `id`.
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatcher } from '../../model/matching.ts'
-import { openMetricsFloat } from '../../model/number-text.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatcher } from '../../core/model/matching.ts'
+import { openMetricsFloat } from '../../core/model/number-text.ts'
 import type { Expr } from '../../promql/ast.ts'
 import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'
 import { nodesOf } from '../../promql/walk.ts'
-import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
+import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
 import { describeChange, predates, type VersionChangeId } from './changes.ts'
 
 export type NamedExpression = Readonly<{ name: string; query: string }>

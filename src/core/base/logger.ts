@@ -1,6 +1,6 @@
 /**
  * Writes structured log lines. The fields are the first argument, and the message is constant, so that it can be
- * searched for. Adapters: src/ports/node/logger.ts.
+ * searched for. Adapters: src/core/ports/node/logger.ts.
  */
 export interface Logger {
   debug(fields: Readonly<Record<string, unknown>>, message: string): void

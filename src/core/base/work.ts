@@ -1,5 +1,5 @@
-// Records what the thread is doing, so that src/ports/node/loop-watch.ts can name the work that blocks the event loop.
-// Costs little if nobody listens.
+// Records what the thread is doing, so that src/core/ports/node/loop-watch.ts can name the work that blocks the event
+// loop. Costs little if nobody listens.
 
 let listener: ((kind: string, detail: string) => void) | null = null
 

@@ -26,8 +26,8 @@ export interface Appender {
    */
   open(labels: Labels, isExempt?: boolean): SeriesHandle
   /**
-   * Like `open`, with canonical label bytes (src/model/label-bytes.ts), for callers that have no strings. The bytes are
-   * copied.
+   * Like `open`, with canonical label bytes (src/core/model/label-bytes.ts), for callers that have no strings. The
+   * bytes are copied.
    */
   openBytes(labels: Uint8Array): SeriesHandle
   /**

@@ -1,4 +1,4 @@
-/** Operators of label matchers. compileMatcher (src/model/matching.ts) makes matchers executable. */
+/** Operators of label matchers. compileMatcher (src/core/model/matching.ts) makes matchers executable. */
 export type MatchKind = '=' | '!=' | '=~' | '!~'
 export type Matcher = Readonly<{ name: string; kind: MatchKind; value: string }>
 

@@ -1,5 +1,5 @@
-// Limits of the number of series, and the causes for which a new series is refused. src/tsdb/head/series-limiter.ts
-// applies them.
+// Limits of the number of series, and the causes for which a new series is refused.
+// src/storage/tsdb/head/series-limiter.ts applies them.
 import { labelValue, quote, type Labels } from './labels.ts'
 
 /** A limit for each value of the label `by`. 0 means no limit. */

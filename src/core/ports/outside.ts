@@ -1,6 +1,6 @@
 // The ports through which a server can change something outside of its process. Servers get them as one set, so that a
-// trial, which runs beside a Prometheus only to compare results, can restrict them all (src/trial/confinement.ts). A
-// port that is added here causes a type error there until it is handled.
+// trial, which runs beside a Prometheus only to compare results, can restrict them all
+// (src/analysis/trial/confinement.ts). A port that is added here causes a type error there until it is handled.
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { OpenKafkaProducer } from './kafka.ts'

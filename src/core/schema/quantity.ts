@@ -1,4 +1,4 @@
-// Parses and prints sizes (`10MB`) of flags and the configuration. src/model/go-duration.ts does the same for
+// Parses and prints sizes (`10MB`) of flags and the configuration. src/core/model/go-duration.ts does the same for
 // durations.
 
 const prefixes = ['', 'K', 'M', 'G', 'T', 'P', 'E']

@@ -1,6 +1,6 @@
 // The API of Docker's engine, for containers and for swarms. Source: prometheus discovery/moby.
-import { defaultHttpClientOptions, type HttpClientOptions } from '../model/http-options.ts'
-import { listOf, type Api } from '../cloud/api.ts'
+import { defaultHttpClientOptions, type HttpClientOptions } from '../../core/model/http-options.ts'
+import { listOf, type Api } from '../../core/cloud/api.ts'
 import { fieldsOf, keyed, type Meta } from './meta-labels.ts'
 
 type Host = Readonly<{ host: string; http: HttpClientOptions }>

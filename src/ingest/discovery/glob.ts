@@ -1,7 +1,7 @@
 // File patterns with the rules of Go's filepath.Glob: `*`, `?`, `[a-z]`, `[^a-z]` and `\`, in any segment of a path.
 // Source: path/filepath.
-import type { Disk } from '../ports/disk.ts'
-import { unlessAbsent } from '../base/file-errors.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { unlessAbsent } from '../../core/base/file-errors.ts'
 
 /** An element of a segment's pattern: any run of characters, or one character of a set. */
 type Token = 'run' | ((char: string) => boolean)

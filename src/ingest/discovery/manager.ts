@@ -2,11 +2,11 @@
 // A reload restarts only changed sections.
 //
 //   sections of a set (a scrape job, an alertmanager entry) ─▶ providers ─▶ groups by source ─▶ at most every `updateIntervalMs` ─▶ onGroups(set, all its groups)
-import { sameValue } from '../base/secret.ts'
-import { messageOf } from '../base/errors.ts'
-import { labelsEqual } from '../model/labels.ts'
-import type { TargetGroup } from '../model/target-group.ts'
-import type { Timer } from '../ports/clock.ts'
+import { sameValue } from '../../core/base/secret.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { labelsEqual } from '../../core/model/labels.ts'
+import type { TargetGroup } from '../../core/model/target-group.ts'
+import type { Timer } from '../../core/ports/clock.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 import { type DiscoveryConfig, openMechanism } from './open.ts'
 

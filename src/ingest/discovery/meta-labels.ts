@@ -1,5 +1,5 @@
 // Helpers for labels that all mechanisms share.
-import { labelsFrom, mergeLabels, type Labels } from '../model/labels.ts'
+import { labelsFrom, mergeLabels, type Labels } from '../../core/model/labels.ts'
 
 /** Replaces characters that a label's name can't contain by `_`. Source: prometheus util/strutil.SanitizeLabelName. */
 export function sanitized(text: string): string {

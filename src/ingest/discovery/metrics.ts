@@ -1,6 +1,6 @@
 import { kubernetesMetrics } from './kubernetes/metrics.ts'
-import type { MetricsRegistry, Numbers } from '../base/metrics.ts'
-import { addTo } from '../base/multi-map.ts'
+import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
+import { addTo } from '../../core/base/multi-map.ts'
 
 export type DiscoveryMetrics = ReturnType<typeof discoveryMetrics>
 

@@ -1,7 +1,7 @@
 // Derived from the table of mechanisms: the keys of their sections in the configuration, and the function that starts a
 // section.
-import { field, type Field } from '../schema/schema.ts'
-import { namedHttp } from '../ports/http.ts'
+import { field, type Field } from '../../core/schema/schema.ts'
+import { namedHttp } from '../../core/ports/http.ts'
 import * as table from './mechanisms.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 import type { DiscoverySection, OptionsOf } from './section.ts'

@@ -1,8 +1,8 @@
 // The basis of mechanisms that regularly request all objects from an HTTP API.
-import { Api } from '../cloud/api.ts'
-import { orEnvironmentProxy, type HttpClientOptions } from '../model/http-options.ts'
-import type { Labels } from '../model/labels.ts'
-import type { HttpClient } from '../ports/http.ts'
+import { Api } from '../../core/cloud/api.ts'
+import { orEnvironmentProxy, type HttpClientOptions } from '../../core/model/http-options.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { HttpClient } from '../../core/ports/http.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 import { refreshing } from './refresh.ts'
 

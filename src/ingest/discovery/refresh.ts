@@ -1,6 +1,6 @@
-import { messageOf } from '../base/errors.ts'
-import type { TargetGroup } from '../model/target-group.ts'
-import type { Timer } from '../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { TargetGroup } from '../../core/model/target-group.ts'
+import type { Timer } from '../../core/ports/clock.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 
 /**

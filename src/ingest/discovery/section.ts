@@ -1,5 +1,10 @@
 // Defines the section of a discovery mechanism in the configuration, and its conversion to the mechanism's options.
-import { checkHttpClient, httpClientFields, toHttpClientOptions, type HttpClientValue } from '../schema/http-client.ts'
+import {
+  checkHttpClient,
+  httpClientFields,
+  toHttpClientOptions,
+  type HttpClientValue,
+} from '../../core/schema/http-client.ts'
 import {
   always,
   list,
@@ -9,10 +14,10 @@ import {
   type FieldsValue,
   type Report,
   type Schema,
-} from '../schema/schema.ts'
-import { plainOptions, type PlainOptions } from '../schema/plain-options.ts'
-import { parseGoUrl } from '../model/net/url.ts'
-import type { HttpClientOptions } from '../model/http-options.ts'
+} from '../../core/schema/schema.ts'
+import { plainOptions, type PlainOptions } from '../../core/schema/plain-options.ts'
+import { parseGoUrl } from '../../core/model/net/url.ts'
+import type { HttpClientOptions } from '../../core/model/http-options.ts'
 
 /**
  * `K` is the name of the mechanism in Prometheus, `O` are the options of one section: validated, frozen, with defaults

@@ -2,14 +2,14 @@
 // }]`, as JSON or YAML. Wrong types and unknown fields are errors. In YAML, any plain scalar is accepted as text
 // (`port: 9100`), as in Go's decoder.
 // Source: prometheus discovery/targetgroup.
-import { limits } from '../base/limits.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { decodeJsonText, decodeText, parseJsonText } from '../base/text-file.ts'
-import { isUtf8Name, labelsFrom } from '../model/labels.ts'
-import type { TargetGroup } from '../model/target-group.ts'
-import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
-import type { YamlNode } from '../yaml/tree.ts'
+import { limits } from '../../core/base/limits.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { decodeJsonText, decodeText, parseJsonText } from '../../core/base/text-file.ts'
+import { isUtf8Name, labelsFrom } from '../../core/model/labels.ts'
+import type { TargetGroup } from '../../core/model/target-group.ts'
+import { isNull } from '../../core/yaml/scalar.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
+import type { YamlNode } from '../../core/yaml/tree.ts'
 
 /** The common form of both formats. Only JSON contains numbers and booleans, which are always errors. */
 type Plain = string | number | boolean | null | readonly Plain[] | ReadonlyMap<string, Plain>

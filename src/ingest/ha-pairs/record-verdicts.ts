@@ -1,14 +1,14 @@
-// Applies the choice between the servers of an HA pair (src/pairs/series-rule.ts) to a record. The log has the samples
-// of both servers.
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { growTo } from '../base/grow-column.ts'
-import { origin } from '../model/senders/sample-origin.ts'
-import { isStale, isStaleAt } from '../model/staleness.ts'
+// Applies the choice between the servers of an HA pair (src/ingest/ha-pairs/series-rule.ts) to a record. The log has
+// the samples of both servers.
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { growTo } from '../../core/base/grow-column.ts'
+import { origin } from '../../core/model/senders/sample-origin.ts'
+import { isStale, isStaleAt } from '../../core/model/staleness.ts'
 import { judgeWithElection } from './series-rule.ts'
 import { judgeOlderSample } from './older-elected-rule.ts'
 import { judgeSteadySample } from './steady-samples.ts'
 import { verdict, type PairRows } from './series-state.ts'
-import { HistogramOrder } from '../../protocols/bus/histogram-order.ts'
+import { HistogramOrder } from '../../../protocols/bus/histogram-order.ts'
 
 export interface PublisherRefs {
   /** Ref → series + 1; 0 = not announced. */

@@ -1,6 +1,6 @@
 // Decides which samples of an HA pair a series stores. The receiver has elected a server for each target
-// (src/pairs/election/), and normally this rule just follows it. But the election can be lost, and knows no single
-// series, so the rule guards against two errors:
+// (src/ingest/ha-pairs/election/), and normally this rule just follows it. But the election can be lost, and knows no
+// single series, so the rule guards against two errors:
 //
 //   - Both servers are elected, for example in a partitioned hive. A sample that closely follows one of the other
 //     server is dropped. A timestamp marks the start of a scrape, so the later one may have read the lower value, which
@@ -11,7 +11,7 @@
 //   elected       stored, unless just after the partner's        looked up
 //   standby       dropped, unless the elected server is overdue  looked up, unless the state proves that it is covered
 //
-// The shard does the lookups (src/storage/worker/ingest/pair-gaps.ts). A verdict depends only on the log, so all
+// The shard does the lookups (src/storage/shards/worker/ingest/pair-gaps.ts). A verdict depends only on the log, so all
 // replicas of a shard and all readers of its log agree.
 import { failoverMs, nextShortestMs, nextStepMs } from './timing.ts'
 import { gapSteps, storedDurationMs, verdict, type PairRows, type SeriesState, type Verdict } from './series-state.ts'

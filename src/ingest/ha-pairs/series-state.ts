@@ -8,7 +8,7 @@
 //
 // Snapshots and checkpoints store these bytes, and releases up to 0.8 know only the base, so its layout is fixed.
 // The rule works on a `SeriesState`, which `load` unpacks and `save` packs.
-import { growTo } from '../base/grow-column.ts'
+import { growTo } from '../../core/base/grow-column.ts'
 import { coverStepMs, unknownStepMs } from './timing.ts'
 
 export const verdict = {

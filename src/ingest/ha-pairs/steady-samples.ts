@@ -1,6 +1,6 @@
 // The fast path of series-rule.ts, for nearly all samples of a healthy pair: the next scrape of a running series, from
 // the server that had the same role before. It changes the row in place, because loading and saving it would double the
-// cost. test/unit/tsdb/ha-series-rule.test.ts checks that both paths give the same verdicts and rows.
+// cost. test/unit/ingest/ha-pairs/series-rule.test.ts checks that both paths give the same verdicts and rows.
 import { standbyWaitMs, type PairSample } from './series-rule.ts'
 import { nextShortestMs, nextStepMs } from './timing.ts'
 import {

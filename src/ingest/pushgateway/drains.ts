@@ -7,15 +7,15 @@
 // Only a current node gives its groups to others. The table alone cannot decide this: a node that was drained and
 // restored while it was frozen never sees itself as left. So every node records the drains that it has seen, and sends
 // them with its requests and responses.
-import { hasLeft } from '../../protocols/http/node-states.ts'
-import type { Drains } from '../../protocols/bus/peer-message.ts'
-import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { count, list, object, withDefault } from '../base/shape.ts'
-import type { NodeId } from '../model/ids.ts'
-import type { Disk } from '../ports/disk.ts'
-import { readState, writeState } from '../ports/state-file.ts'
+import { hasLeft } from '../../../protocols/http/node-states.ts'
+import type { Drains } from '../../../protocols/bus/peer-message.ts'
+import type { ClusterNode } from '../../../protocols/bus/cluster-table.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { count, list, object, withDefault } from '../../core/base/shape.ts'
+import type { NodeId } from '../../core/model/ids.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { readState, writeState } from '../../core/ports/state-file.ts'
 
 export type PushgatewayMembership = Readonly<{
   number: NodeId

@@ -1,18 +1,18 @@
 // Finds what is wrong with a pushed family regardless of other groups. Such a family would fail every scrape, or expose
 // wrong values.
-import { messageOf } from '../base/errors.ts'
-import { checkHistogram } from '../model/histogram-check.ts'
-import { isUtf8Name, metricNameLabel, quote } from '../model/labels.ts'
-import { plainReading } from '../../protocols/exposition/entries.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { checkHistogram } from '../../core/model/histogram-check.ts'
+import { isUtf8Name, metricNameLabel, quote } from '../../core/model/labels.ts'
+import { plainReading } from '../../../protocols/exposition/entries.ts'
 import {
   hasField,
   writePushedProtobuf,
   type FamilyType,
   type PushedFamily,
   type PushedMetric,
-} from '../../protocols/exposition/families.ts'
-import { escapeName } from '../../protocols/exposition/names.ts'
-import { readProtobufEntries } from '../../protocols/exposition/protobuf.ts'
+} from '../../../protocols/exposition/families.ts'
+import { escapeName } from '../../../protocols/exposition/names.ts'
+import { readProtobufEntries } from '../../../protocols/exposition/protobuf.ts'
 import { metricText } from './metric-text.ts'
 
 /** For each type: the field of the Metric message that has the value, and the label that an exposition adds. */

@@ -1,9 +1,9 @@
 // Reads the group of a push from its path: /metrics/job/‹job›{/‹label›/‹value›}. If a name ends in @base64, its value
 // is in URL-safe base64. This is the only way to write a value that is empty or has a slash. Source: pushgateway
 // handler/push.go.
-import { PromhiveError } from '../base/errors.ts'
-import { isLegacyLabelName, labelPairs, labelsFrom, labelsKey, quote } from '../model/labels.ts'
-import type { Scope } from '../model/scope.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { isLegacyLabelName, labelPairs, labelsFrom, labelsKey, quote } from '../../core/model/labels.ts'
+import type { Scope } from '../../core/model/scope.ts'
 
 /** Sorted by name. */
 export type GroupLabels = ReadonlyMap<string, string>

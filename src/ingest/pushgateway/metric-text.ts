@@ -1,6 +1,6 @@
 // Prints a metric for error messages like the original Pushgateway: as the text form of its protobuf message.
-import { formatFloatG } from '../model/number-text.ts'
-import { valuesOf, type FamilyType, type PushedMetric } from '../../protocols/exposition/families.ts'
+import { formatFloatG } from '../../core/model/number-text.ts'
+import { valuesOf, type FamilyType, type PushedMetric } from '../../../protocols/exposition/families.ts'
 
 export function metricText(type: FamilyType, metric: PushedMetric): string {
   const { values, summary, histogram } = valuesOf(metric)

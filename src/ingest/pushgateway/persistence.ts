@@ -10,10 +10,10 @@
 // JSON array. The original Pushgateway and release 0.3 read only the first value.
 //
 // Gob is Go's binary encoding. A tombstone records that a group was deleted, so that no other node brings it back.
-import { Serial } from '../base/serial.ts'
-import { crc32c } from '../base/crc32c.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
+import { Serial } from '../../core/base/serial.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
 import {
   directoryOf,
   makeDurableDirectory,
@@ -21,15 +21,15 @@ import {
   replaceFileAsync,
   type Disk,
   type DiskFile,
-} from '../ports/disk.ts'
+} from '../../core/ports/disk.ts'
 import {
   readPushedFamily,
   valuesOf,
   writePushedFamily,
   type PushedFamily,
-} from '../../protocols/exposition/families.ts'
-import { readGob, type GobStruct, type GobValue } from '../../protocols/gob/gob-read.ts'
-import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.ts'
+} from '../../../protocols/exposition/families.ts'
+import { readGob, type GobStruct, type GobValue } from '../../../protocols/gob/gob-read.ts'
+import { defineType, gobString, GobWriter } from '../../../protocols/gob/gob-write.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
 import { pushFailureName, pushTimeName, timesOf, type Group, type PushStore, type TimedFamily } from './store.ts'
 import { initialVersions, type GroupVersions, type VersionedGroup } from './versions.ts'

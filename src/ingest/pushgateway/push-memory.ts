@@ -1,9 +1,9 @@
 // Counts the memory of pushed metrics. The estimates are measured, and include what a scrape and a save of the metrics
 // need for a moment.
-import { PromhiveError } from '../base/errors.ts'
-import { memoryExcess } from '../base/memory/client-memory.ts'
-import { limitForTenant } from '../base/memory/tenant-reserve.ts'
-import type { PushedFamily } from '../../protocols/exposition/families.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { memoryExcess } from '../../core/base/memory/client-memory.ts'
+import { limitForTenant } from '../../core/base/memory/tenant-reserve.ts'
+import type { PushedFamily } from '../../../protocols/exposition/families.ts'
 import type { GroupLabels } from './grouping.ts'
 
 const fixedBytes = { group: 3_000, family: 900, series: 350, text: 40 }

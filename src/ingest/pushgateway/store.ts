@@ -3,10 +3,23 @@
 // A group is identified by the labels in the URL of a push; a family is all its metrics with one name. Tenants cannot
 // see each other's metrics, so each may use a name with its own type and help text.
 // Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
-import { appendAll } from '../base/append-all.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { compareLabels, compareText, labelsKey, labelValue, quote, trimmed, withoutLabels } from '../model/labels.ts'
-import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import {
+  compareLabels,
+  compareText,
+  labelsKey,
+  labelValue,
+  quote,
+  trimmed,
+  withoutLabels,
+} from '../../core/model/labels.ts'
+import {
+  valuesOf,
+  type FamilyType,
+  type PushedFamily,
+  type PushedMetric,
+} from '../../../protocols/exposition/families.ts'
 import { describeMetric, familyProblem } from './family-check.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
 import { groupBytes, PushMemory } from './push-memory.ts'

@@ -2,20 +2,20 @@
 // The valid part of a request is written, and the response describes the rest.
 //
 //   JSON ─▶ protobuf ──decoder, in slices──▶ columns ──Appender──▶ log
-import { limits } from '../base/limits.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { MetricsRegistry, Numbers } from '../base/metrics.ts'
-import { takeSlice, type SliceClock } from '../base/slices.ts'
-import { noteWork } from '../base/work.ts'
-import type { Appender } from '../model/appender.ts'
-import type { Scope } from '../model/scope.ts'
-import { cacheSize, receivedIdleMs } from '../../protocols/remote/series-cache.ts'
-import type { WrittenMetadata } from '../../protocols/remote/written-metadata.ts'
-import { DeltaStreams } from '../../protocols/otlp/delta-streams.ts'
-import { otlpTypes, type OtlpOutcome } from '../../protocols/otlp/response.ts'
-import { OtlpDecoder, type OtlpOptions } from '../../protocols/otlp/decoder.ts'
-import { protobufOfJson } from '../../protocols/otlp/json.ts'
+import { limits } from '../../core/base/limits.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
+import { takeSlice, type SliceClock } from '../../core/base/slices.ts'
+import { noteWork } from '../../core/base/work.ts'
+import type { Appender } from '../../core/model/appender.ts'
+import type { Scope } from '../../core/model/scope.ts'
+import { cacheSize, receivedIdleMs } from '../../../protocols/remote/series-cache.ts'
+import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
+import { DeltaStreams } from '../../../protocols/otlp/delta-streams.ts'
+import { otlpTypes, type OtlpOutcome } from '../../../protocols/otlp/response.ts'
+import { OtlpDecoder, type OtlpOptions } from '../../../protocols/otlp/decoder.ts'
+import { protobufOfJson } from '../../../protocols/otlp/json.ts'
 
 export type OtlpReceiverDependencies = Readonly<{
   appender: Appender

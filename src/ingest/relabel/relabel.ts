@@ -4,13 +4,13 @@
 //
 // Relabelling runs once for each new series that is scraped. So rules are compiled once, expressions without special
 // characters are compared instead of matched, and results for texts are remembered.
-import { threadCaches } from '../base/memory/thread-caches.ts'
-import { md5Modulo } from '../base/md5.ts'
-import { isLegacyLabelName, isUtf8Name, withoutLabels } from '../model/labels.ts'
-import type { Labels } from '../model/labels.ts'
-import { isMetricType, metricTypeLabel, metricUnitLabel, type Metadata } from '../model/metadata.ts'
-import { compileRegex } from '../model/regex.ts'
-import type { Regex } from '../model/regex.ts'
+import { threadCaches } from '../../core/base/memory/thread-caches.ts'
+import { md5Modulo } from '../../core/base/md5.ts'
+import { isLegacyLabelName, isUtf8Name, withoutLabels } from '../../core/model/labels.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { isMetricType, metricTypeLabel, metricUnitLabel, type Metadata } from '../../core/model/metadata.ts'
+import { compileRegex } from '../../core/model/regex.ts'
+import type { Regex } from '../../core/model/regex.ts'
 import { defaultRelabelRule } from './rule.ts'
 import type { RelabelRule } from './rule.ts'
 import { toLowerText, toUpperText } from './text-case.ts'

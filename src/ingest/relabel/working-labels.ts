@@ -1,7 +1,7 @@
 // A label set that is being rewritten: the original labels (base), and those that were set or deleted.
 // Copies nothing until a rule changes something.
-import { compareText, labelValue } from '../model/labels.ts'
-import type { Labels } from '../model/labels.ts'
+import { compareText, labelValue } from '../../core/model/labels.ts'
+import type { Labels } from '../../core/model/labels.ts'
 
 /**
  * One object is used for all series. `pairs` has the order of Prometheus' labels.Builder: what is left of the base,

@@ -1,7 +1,7 @@
 // Appends large batches in parts, because dividing a batch between the shards and packing it takes time on the main
 // thread.
-import type { Steps } from '../base/steps.ts'
-import { Transaction, type AppendResult, type Appender, type SampleBatch } from '../model/appender.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { Transaction, type AppendResult, type Appender, type SampleBatch } from '../../core/model/appender.ts'
 
 /** Samples that are appended in one step, which takes one or two milliseconds. */
 const partLength = 1 << 15

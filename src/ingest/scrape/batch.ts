@@ -1,10 +1,10 @@
 // The samples of one scrape, in columns. All targets of a thread share one builder,
 // because the appender copies a batch before `append` returns.
-import { firstCapacity, growTo } from '../base/grow-column.ts'
-import type { ExemplarSample, HistogramSample, SampleBatch, SeriesHandle } from '../model/appender.ts'
-import { ReusedBuckets } from '../model/bucket-pool.ts'
-import type { Histogram } from '../model/histogram.ts'
-import { isStale, isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
+import { firstCapacity, growTo } from '../../core/base/grow-column.ts'
+import type { ExemplarSample, HistogramSample, SampleBatch, SeriesHandle } from '../../core/model/appender.ts'
+import { ReusedBuckets } from '../../core/model/bucket-pool.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { isStale, isStaleAt, staleHigh, staleLow } from '../../core/model/staleness.ts'
 
 export class BatchBuilder {
   length = 0

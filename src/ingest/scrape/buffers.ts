@@ -1,12 +1,12 @@
 // The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare
 // lines. A scrape usually returns it before another one needs it, so all targets share one set.
 // A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
-import { assert } from '../base/assert.ts'
-import { threadCaches } from '../base/memory/thread-caches.ts'
-import { Serial } from '../base/serial.ts'
-import { freeColumn } from '../base/short-lived-columns.ts'
-import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
-import { type LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
+import { assert } from '../../core/base/assert.ts'
+import { threadCaches } from '../../core/base/memory/thread-caches.ts'
+import { Serial } from '../../core/base/serial.ts'
+import { freeColumn } from '../../core/base/short-lived-columns.ts'
+import { lineReaderFor } from '../../../protocols/exposition/dialects.ts'
+import { type LineReader, type Dialect } from '../../../protocols/exposition/line-reader.ts'
 import { BatchBuilder } from './batch.ts'
 import { FlatLayout, PrefixIndex } from './layout.ts'
 

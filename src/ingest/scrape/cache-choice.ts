@@ -1,5 +1,5 @@
 // Which SeriesCache reads a target's responses, and when it has to be replaced.
-import type { ExpositionFormat } from '../../protocols/exposition/formats.ts'
+import type { ExpositionFormat } from '../../../protocols/exposition/formats.ts'
 import { schemaOfFactor } from './histogram-limits.ts'
 import { DescribedSeries } from './described-series.ts'
 import { KeyedScrape } from './keyed-scrape.ts'

@@ -1,11 +1,11 @@
 // --enable-feature=metadata-relabeling: metric_relabel_configs can read and change type, unit and help text of a
 // metric. So the labels of a series depend on the metadata before it in the response, and metadata is reported as the
 // rules have changed it.
-import { metricName, type Labels } from '../model/labels.ts'
-import { metricTypeLabel, metricUnitLabel, type Metadata } from '../model/metadata.ts'
+import { metricName, type Labels } from '../../core/model/labels.ts'
+import { metricTypeLabel, metricUnitLabel, type Metadata } from '../../core/model/metadata.ts'
 import type { MetadataRelabeling } from '../relabel/relabel.ts'
-import { mergePairs, overrideLabels } from '../model/label-changes.ts'
-import type { Fingerprint } from '../../protocols/exposition/fingerprint.ts'
+import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
+import type { Fingerprint } from '../../../protocols/exposition/fingerprint.ts'
 import type { FamilyMetadata } from './series-cache.ts'
 import type { SampleLabels } from './sample-labels.ts'
 import { familyOf, isOfFamily } from './stored-names.ts'

@@ -1,8 +1,8 @@
 // Limits the resolution of native histograms for a job: `native_histogram_min_bucket_factor` and
 // `native_histogram_bucket_limit`.
-import { customBucketsSchema, type Histogram } from '../model/histogram.ts'
-import { copyToSchema } from '../model/histogram-arithmetic.ts'
-import { exponentialSchemaMax, exponentialSchemaMin } from '../model/histogram-bounds.ts'
+import { customBucketsSchema, type Histogram } from '../../core/model/histogram.ts'
+import { copyToSchema } from '../../core/model/histogram-arithmetic.ts'
+import { exponentialSchemaMax, exponentialSchemaMin } from '../../core/model/histogram-bounds.ts'
 
 /** The finest schema whose buckets grow by at least this factor. 0 or any factor below 1: no limit. */
 export function schemaOfFactor(factor: number): number {

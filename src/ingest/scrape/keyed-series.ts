@@ -1,8 +1,8 @@
 // The series of one target in columns, found by their fingerprints. Targets expose their series in the same order each
 // time, so the row after the last one found is tried before the hash table.
-import { firstCapacity, growTo } from '../base/grow-column.ts'
-import type { SeriesHandle } from '../model/appender.ts'
-import type { Fingerprint } from '../../protocols/exposition/fingerprint.ts'
+import { firstCapacity, growTo } from '../../core/base/grow-column.ts'
+import type { SeriesHandle } from '../../core/model/appender.ts'
+import type { Fingerprint } from '../../../protocols/exposition/fingerprint.ts'
 
 export class KeyedSeries<Extra> {
   length = 0

@@ -1,5 +1,5 @@
 // The hot path of scraping: lines in which only the number has changed. Nothing is allocated or hashed for them.
-import { readSimpleNumber } from '../../protocols/exposition/numbers.ts'
+import { readSimpleNumber } from '../../../protocols/exposition/numbers.ts'
 import type { BatchBuilder } from './batch.ts'
 import { flag, type Layout } from './layout.ts'
 

@@ -1,11 +1,11 @@
 // Reads a response from its first changed line on. A line is looked for a few entries ahead in the old layout, then in
 // an index of all. Unknown series get their labels and a handle, and series that are not found get staleness markers.
-import type { Steps } from '../base/steps.ts'
-import type { Appender, SeriesHandle } from '../model/appender.ts'
-import { hashRange } from '../model/label-bytes.ts'
-import type { MetricType } from '../model/metadata.ts'
-import { readLabels } from '../../protocols/exposition/entries.ts'
-import { entry, type Dialect, type LineReader } from '../../protocols/exposition/line-reader.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
+import { hashRange } from '../../core/model/label-bytes.ts'
+import type { MetricType } from '../../core/model/metadata.ts'
+import { readLabels } from '../../../protocols/exposition/entries.ts'
+import { entry, type Dialect, type LineReader } from '../../../protocols/exposition/line-reader.ts'
 import type { BatchBuilder } from './batch.ts'
 import { flag, prefixEquals, type FlatLayout, type Layout } from './layout.ts'
 import { typeOf } from './layout-metadata.ts'

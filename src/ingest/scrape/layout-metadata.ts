@@ -1,11 +1,11 @@
 // Reads metadata from the layout of a target's response, which keeps # HELP, # TYPE and # UNIT lines as they were
 // written.
-import type { Steps } from '../base/steps.ts'
-import type { MetricType } from '../model/metadata.ts'
-import { readFamily } from '../../protocols/exposition/entries.ts'
-import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
-import { entry, type Dialect } from '../../protocols/exposition/line-reader.ts'
-import { decodeText } from '../../protocols/exposition/line-text.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { MetricType } from '../../core/model/metadata.ts'
+import { readFamily } from '../../../protocols/exposition/entries.ts'
+import { lineReaderFor } from '../../../protocols/exposition/dialects.ts'
+import { entry, type Dialect } from '../../../protocols/exposition/line-reader.ts'
+import { decodeText } from '../../../protocols/exposition/line-text.ts'
 import { flag, type FlatLayout, type Layout } from './layout.ts'
 import type { FamilyMetadata, MetadataSize } from './series-cache.ts'
 

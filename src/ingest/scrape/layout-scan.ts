@@ -1,9 +1,9 @@
 // One response while it is compared with a layout: the position in both, the counts, and how samples get into the
 // batch.
-import { PromhiveError } from '../base/errors.ts'
-import { exemplarFits, type SeriesHandle } from '../model/appender.ts'
-import { readExemplar } from '../../protocols/exposition/entries.ts'
-import { terminated, type Dialect, type LineReader } from '../../protocols/exposition/line-reader.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { exemplarFits, type SeriesHandle } from '../../core/model/appender.ts'
+import { readExemplar } from '../../../protocols/exposition/entries.ts'
+import { terminated, type Dialect, type LineReader } from '../../../protocols/exposition/line-reader.ts'
 import type { BatchBuilder } from './batch.ts'
 import type { LayoutScratch } from './buffers.ts'
 import { aheadMsMax } from './series-cache.ts'

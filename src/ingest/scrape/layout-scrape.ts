@@ -5,10 +5,10 @@
 //
 // Nothing outside changes until the whole response has proved valid.
 // A failed scrape releases the series that it opened, and leaves the layout as it was.
-import type { Steps } from '../base/steps.ts'
-import type { Appender, SeriesHandle } from '../model/appender.ts'
-import type { Dialect } from '../../protocols/exposition/line-reader.ts'
-import type { ExpositionFormat } from '../../protocols/exposition/formats.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
+import type { Dialect } from '../../../protocols/exposition/line-reader.ts'
+import type { ExpositionFormat } from '../../../protocols/exposition/formats.ts'
 import type { BatchBuilder } from './batch.ts'
 import type { ScrapeBuffers } from './buffers.ts'
 import { emptyLayout, type Layout } from './layout.ts'

@@ -8,11 +8,11 @@
 // A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same
 // response, which equals entry k − 1; then the suffix is compared. Values, times and exemplars are not stored.
 // An entry takes 11 bytes and its suffix; there is no JavaScript object for a series.
-import { commonPrefix, copyRange, viewOf } from '../base/byte-ranges.ts'
-import { ByteWriter } from '../base/bytes.ts'
-import { firstCapacity } from '../base/grow-column.ts'
-import type { Steps } from '../base/steps.ts'
-import type { SeriesHandle } from '../model/appender.ts'
+import { commonPrefix, copyRange, viewOf } from '../../core/base/byte-ranges.ts'
+import { ByteWriter } from '../../core/base/bytes.ts'
+import { firstCapacity } from '../../core/base/grow-column.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { SeriesHandle } from '../../core/model/appender.ts'
 
 /** Entries copied in one step. */
 const stepLength = 1 << 13

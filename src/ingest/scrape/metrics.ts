@@ -1,5 +1,5 @@
 // The metrics about scraping, with Prometheus' names.
-import type { MetricsRegistry } from '../base/metrics.ts'
+import type { MetricsRegistry } from '../../core/base/metrics.ts'
 
 const quantiles = [0.01, 0.05, 0.5, 0.9, 0.99]
 const lengths = [0.01, 0.1, 1, 10]

@@ -1,5 +1,5 @@
 // The options of a scrape job, from a configuration that has been checked: with all global settings and defaults.
-import type { HttpClientOptions } from '../model/http-options.ts'
+import type { HttpClientOptions } from '../../core/model/http-options.ts'
 import type { NameValidation, RelabelRule } from '../relabel/rule.ts'
 
 export const scrapeProtocols = [

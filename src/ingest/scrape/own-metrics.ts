@@ -1,8 +1,8 @@
 // Lets a job scrape this process without a connection. The server could not scrape its own web port if that has users
 // or client certificates, because it knows only the hashes of the passwords.
-import { FamilyWriter, writtenContentTypes } from '../../protocols/exposition/write.ts'
-import type { MetricsRegistry } from '../base/metrics.ts'
-import type { Http, HttpClient } from '../ports/http.ts'
+import { FamilyWriter, writtenContentTypes } from '../../../protocols/exposition/write.ts'
+import type { MetricsRegistry } from '../../core/base/metrics.ts'
+import type { Http, HttpClient } from '../../core/ports/http.ts'
 
 /** The job of --cluster.self-monitoring. */
 export const ownMetricsJob = 'promhive-self-monitoring'

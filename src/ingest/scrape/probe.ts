@@ -1,6 +1,6 @@
 // Requests a target as a scrape would, only to see whether it responds. Nothing is stored.
-import type { Cancellation } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 import { requestHeaders } from './request-headers.ts'
 import type { Target } from './target.ts'

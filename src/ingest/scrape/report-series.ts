@@ -1,6 +1,6 @@
 // The series in which a scrape reports about itself: `up`, its duration, and its numbers of samples.
 // With `extra_scrape_metrics`, also the limits.
-import type { Appender, SeriesHandle } from '../model/appender.ts'
+import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import type { BatchBuilder } from './batch.ts'
 import { reportLabels } from './sample-labels.ts'
 import type { ScrapeCounts } from './series-cache.ts'

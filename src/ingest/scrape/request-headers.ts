@@ -1,5 +1,5 @@
 // The headers of a scrape's request.
-import { acceptHeader } from '../../protocols/exposition/formats.ts'
+import { acceptHeader } from '../../../protocols/exposition/formats.ts'
 import type { ScrapeFeatures, ScrapeOptions } from './options.ts'
 import type { Target } from './target.ts'
 

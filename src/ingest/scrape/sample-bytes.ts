@@ -3,15 +3,15 @@
 // and labels that the target has too.
 //
 //   http_requests_total{code="200",method="get"} + instance="a:1", job="x"  ─▶  __name__ code instance job method, lengths before them
-import { limits } from '../base/limits.ts'
-import { labelBytes } from '../model/label-bytes.ts'
-import type { Labels } from '../model/labels.ts'
-import type { MetricType } from '../model/metadata.ts'
-import { compareBytes, viewOf } from '../base/byte-ranges.ts'
-import { ByteWriter, utf8Bytes } from '../base/bytes.ts'
-import { normalBound } from '../../protocols/exposition/entries.ts'
-import type { LineReader } from '../../protocols/exposition/line-reader.ts'
-import { latin1Text } from '../../protocols/exposition/line-text.ts'
+import { limits } from '../../core/base/limits.ts'
+import { labelBytes } from '../../core/model/label-bytes.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { MetricType } from '../../core/model/metadata.ts'
+import { compareBytes, viewOf } from '../../core/base/byte-ranges.ts'
+import { ByteWriter, utf8Bytes } from '../../core/base/bytes.ts'
+import { normalBound } from '../../../protocols/exposition/entries.ts'
+import type { LineReader } from '../../../protocols/exposition/line-reader.ts'
+import { latin1Text } from '../../../protocols/exposition/line-text.ts'
 
 const QUOTE = 34
 const BACKSLASH = 92

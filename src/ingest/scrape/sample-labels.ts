@@ -1,8 +1,8 @@
 // Makes the labels of a stored series from those that a target exposes: merges the target's labels, relabels,
 // validates, and checks limits. Runs once for each new series.
-import { utf8Length } from '../base/bytes.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { limits } from '../base/limits.ts'
+import { utf8Length } from '../../core/base/bytes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { limits } from '../../core/base/limits.ts'
 import {
   compareText,
   isLegacyLabelName,
@@ -12,10 +12,10 @@ import {
   printLabels,
   quote,
   type Labels,
-} from '../model/labels.ts'
+} from '../../core/model/labels.ts'
 import type { Relabeling } from '../relabel/relabel.ts'
-import type { LineReader } from '../../protocols/exposition/line-reader.ts'
-import type { MetricType } from '../model/metadata.ts'
+import type { LineReader } from '../../../protocols/exposition/line-reader.ts'
+import type { MetricType } from '../../core/model/metadata.ts'
 import type { ScrapeOptions } from './options.ts'
 import { SampleBytes } from './sample-bytes.ts'
 import { StoredNames } from './stored-names.ts'
@@ -163,7 +163,7 @@ function cut(text: string): string {
   return text.length <= 50 ? text : Array.from(text).slice(0, 50).join('')
 }
 
-/** Size of the canonical label bytes (src/model/label-bytes.ts). Exact only if it is near the limit. */
+/** Size of the canonical label bytes (src/core/model/label-bytes.ts). Exact only if it is near the limit. */
 function storedBytes(labels: Labels): number {
   let most = 0
   for (const part of labels) most += part.length * 3 + 3

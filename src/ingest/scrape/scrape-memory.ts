@@ -2,13 +2,13 @@
 // soon as it is clear that it exceeds the job's `sample_limit`, or that reading it would take more memory than there
 // is. Small responses are not watched, nor those of a size that the target has delivered before, so a flood from other
 // targets does not affect them.
-import { readLabels } from '../../protocols/exposition/entries.ts'
-import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
-import { entry } from '../../protocols/exposition/line-reader.ts'
-import { memoryBudget, type MemoryBudget } from '../base/memory/memory-budget.ts'
-import type { Labels } from '../model/labels.ts'
-import { sourceOf, sourceText } from '../model/series-limits.ts'
-import type { BodyBuffer } from '../ports/body-buffer.ts'
+import { readLabels } from '../../../protocols/exposition/entries.ts'
+import { lineReaderFor } from '../../../protocols/exposition/dialects.ts'
+import { entry } from '../../../protocols/exposition/line-reader.ts'
+import { memoryBudget, type MemoryBudget } from '../../core/base/memory/memory-budget.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { sourceOf, sourceText } from '../../core/model/series-limits.ts'
+import type { BodyBuffer } from '../../core/ports/body-buffer.ts'
 
 export const sampleLimitError = 'sample limit exceeded'
 

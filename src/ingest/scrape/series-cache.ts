@@ -1,8 +1,8 @@
 // What Promhive remembers about the series of a target between scrapes. LayoutScrape does this for plain text and
 // OpenMetrics, and is faster; KeyedScrape for everything else.
-import type { Steps } from '../base/steps.ts'
-import type { Metadata } from '../model/metadata.ts'
-import type { ExpositionFormat } from '../../protocols/exposition/formats.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { Metadata } from '../../core/model/metadata.ts'
+import type { ExpositionFormat } from '../../../protocols/exposition/formats.ts'
 import type { BatchBuilder } from './batch.ts'
 import type { ScrapeBuffers } from './buffers.ts'
 

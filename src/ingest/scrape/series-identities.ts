@@ -4,12 +4,12 @@
 // order of its labels, or if relabelling merges several lines. A marker would then conflict with the sample of the same
 // scrape. If that sample has an older timestamp of its own, the marker would even hide it, and the next samples would
 // be out of order.
-import { ByteWriter } from '../base/bytes.ts'
-import { growTo } from '../base/grow-column.ts'
-import type { Steps } from '../base/steps.ts'
-import type { Appender, SeriesHandle } from '../model/appender.ts'
-import { encodeLabels, hashRange } from '../model/label-bytes.ts'
-import { isStale, isStaleAt } from '../model/staleness.ts'
+import { ByteWriter } from '../../core/base/bytes.ts'
+import { growTo } from '../../core/base/grow-column.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
+import { encodeLabels, hashRange } from '../../core/model/label-bytes.ts'
+import { isStale, isStaleAt } from '../../core/model/staleness.ts'
 import type { BatchBuilder } from './batch.ts'
 
 /** Samples that are looked up in one step. */

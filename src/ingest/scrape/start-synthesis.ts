@@ -1,11 +1,11 @@
 // Gives start times to counters and histograms whose targets do not state them (`--enable-feature=st-synthesis`). The
 // first sample is the base for counting: it is not stored, but subtracted from later samples. Source: prometheus
 // scrape/st_synthesis.go.
-import { assert } from '../base/assert.ts'
-import { compact, subtract } from '../model/histogram-arithmetic.ts'
-import { detectReset } from '../model/histogram-reset.ts'
-import type { Histogram } from '../model/histogram.ts'
-import type { MetricType } from '../model/metadata.ts'
+import { assert } from '../../core/base/assert.ts'
+import { compact, subtract } from '../../core/model/histogram-arithmetic.ts'
+import { detectReset } from '../../core/model/histogram-reset.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import type { MetricType } from '../../core/model/metadata.ts'
 
 /** The state of one series. */
 export class StartSynthesis {

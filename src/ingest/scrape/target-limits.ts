@@ -1,10 +1,10 @@
 // What a target remembers about limits between its scrapes: the size of response that has worked, and which limit
 // refuses its new series.
-import { refusedRetryMs, type AppendResult } from '../model/appender.ts'
-import { causeText } from '../model/series-limits.ts'
-import type { BodyBuffer } from '../ports/body-buffer.ts'
+import { refusedRetryMs, type AppendResult } from '../../core/model/appender.ts'
+import { causeText } from '../../core/model/series-limits.ts'
+import type { BodyBuffer } from '../../core/ports/body-buffer.ts'
 import { BodyWatch, type ScrapeMemory } from './scrape-memory.ts'
-import { nextWaitMs } from '../base/back-off.ts'
+import { nextWaitMs } from '../../core/base/back-off.ts'
 
 /**
  * In a rollout, room appears a few scrapes after the first refusal, when the old targets have ended. So the wait begins

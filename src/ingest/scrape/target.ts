@@ -1,13 +1,21 @@
 // Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within
 // the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
-import { fnv1a } from '../model/label-bytes.ts'
-import { escapeQuery } from '../base/escapes.ts'
-import { compareText, labelsFrom, labelsKey, labelValue, mergeLabels, quote, type Labels } from '../model/labels.ts'
-import { parseDuration, printDuration } from '../model/duration.ts'
-import type { TargetGroup } from '../model/target-group.ts'
+import { fnv1a } from '../../core/model/label-bytes.ts'
+import { escapeQuery } from '../../core/base/escapes.ts'
+import {
+  compareText,
+  labelsFrom,
+  labelsKey,
+  labelValue,
+  mergeLabels,
+  quote,
+  type Labels,
+} from '../../core/model/labels.ts'
+import { parseDuration, printDuration } from '../../core/model/duration.ts'
+import type { TargetGroup } from '../../core/model/target-group.ts'
 import type { Relabeling } from '../relabel/relabel.ts'
-import { utf8Bytes } from '../base/bytes.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
 import type { ScrapeOptions } from './options.ts'
 
 export type Target = Readonly<{

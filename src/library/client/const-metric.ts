@@ -1,5 +1,5 @@
 // Series whose values are created for one scrape, by collectors that ask another program.
-import { utf8Bytes, type ByteWriter } from '../../base/bytes.ts'
+import { utf8Bytes, type ByteWriter } from '../../core/base/bytes.ts'
 import { escapeValue } from '../../../protocols/exposition/text-writer.ts'
 import type { FamilyKind, FamilyWriter, RowLabels } from '../../../protocols/exposition/family-writer.ts'
 import type { ProtoWriter } from '../../../protocols/remote/protobuf.ts'

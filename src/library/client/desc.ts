@@ -1,5 +1,5 @@
 // The properties that all series of a metric share. They are checked once.
-import { isLegacyLabelName, isLegacyMetricName, labelsKey, quote } from '../../model/labels.ts'
+import { isLegacyLabelName, isLegacyMetricName, labelsKey, quote } from '../../core/model/labels.ts'
 import type { FamilyHead, FamilyKind } from '../../../protocols/exposition/family-writer.ts'
 import type { LabelValue } from './label-table.ts'
 import { MetricError } from './metric-error.ts'

@@ -1,6 +1,6 @@
 // Collects all metrics of registries at one moment. Metrics that contradict others are left out and reported as errors.
-import { messageOf } from '../../base/errors.ts'
-import { labelPairs, labelsFrom, labelsKey } from '../../model/labels.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { labelPairs, labelsFrom, labelsKey } from '../../core/model/labels.ts'
 import type { FamilyWriter } from '../../../protocols/exposition/family-writer.ts'
 import { ConstMetric, ConstRows } from './const-metric.ts'
 import type { Desc } from './desc.ts'

@@ -1,5 +1,5 @@
 // Histograms with classic buckets in columns, and optionally with native buckets.
-import { growTo } from '../../base/grow-column.ts'
+import { growTo } from '../../core/base/grow-column.ts'
 import type { FamilyWriter, HistogramRow, RowExemplar } from '../../../protocols/exposition/family-writer.ts'
 import type { Desc } from './desc.ts'
 import { fixLabels } from './fixed-labels.ts'

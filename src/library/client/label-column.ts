@@ -2,9 +2,9 @@
 // expositions.
 //
 //   '200', 200 ─▶ id 3 ─▶ `,status="200"` in #pieces[starts[3], ends[3])
-import { growTo } from '../../base/grow-column.ts'
-import { utf8Bytes, type ByteWriter } from '../../base/bytes.ts'
-import { pushTo } from '../../base/multi-map.ts'
+import { growTo } from '../../core/base/grow-column.ts'
+import { utf8Bytes, type ByteWriter } from '../../core/base/bytes.ts'
+import { pushTo } from '../../core/base/multi-map.ts'
 import { escapeValue, putBytes } from '../../../protocols/exposition/text-writer.ts'
 
 /** Number of bytes of removed values before the remaining ones are written again. */

@@ -4,9 +4,9 @@
 //   { method: 'GET', status: 200 } ─▶ ids (1, 3) ─▶ hash ─▶ #slots ─▶ row 7          #ids[7 · 2 …] = 1, 3
 //
 // Looking up a series allocates nothing: the labels are not joined to a key, and Map caches the hash of a string.
-import { utf8Bytes, type ByteWriter } from '../../base/bytes.ts'
-import { growTo } from '../../base/grow-column.ts'
-import { quote } from '../../model/labels.ts'
+import { utf8Bytes, type ByteWriter } from '../../core/base/bytes.ts'
+import { growTo } from '../../core/base/grow-column.ts'
+import { quote } from '../../core/model/labels.ts'
 import { escapeValue, putBytes } from '../../../protocols/exposition/text-writer.ts'
 import type { RowLabels } from '../../../protocols/exposition/family-writer.ts'
 import type { ProtoWriter } from '../../../protocols/remote/protobuf.ts'

@@ -1,6 +1,6 @@
 // The base class of metrics with series.
 import type { FamilyWriter, RowExemplar } from '../../../protocols/exposition/family-writer.ts'
-import { isLegacyLabelName, quote } from '../../model/labels.ts'
+import { isLegacyLabelName, quote } from '../../core/model/labels.ts'
 import type { Desc } from './desc.ts'
 import { LabelTable, type LabelObject } from './label-table.ts'
 import { MetricError } from './metric-error.ts'

@@ -6,8 +6,8 @@ import {
   exponentialSchemaMax,
   exponentialSchemaMin,
   reducedIndex,
-} from '../../model/histogram-bounds.ts'
-import { noSpans, spansOf } from '../../model/histogram-buckets.ts'
+} from '../../core/model/histogram-bounds.ts'
+import { noSpans, spansOf } from '../../core/model/histogram-buckets.ts'
 import type { NativeRow, NativeSide } from '../../../protocols/exposition/family-writer.ts'
 
 export type NativeOptions = Readonly<{

@@ -1,5 +1,5 @@
 // Metrics whose series have one number: counters, gauges, infos and state sets.
-import { growTo } from '../../base/grow-column.ts'
+import { growTo } from '../../core/base/grow-column.ts'
 import { noDetails, type FamilyWriter, type RowExemplar } from '../../../protocols/exposition/family-writer.ts'
 import type { Desc } from './desc.ts'
 import type { LabelObject } from './label-table.ts'

@@ -1,6 +1,6 @@
 // A registry of metrics. There is no global one: programs pass their registry to the code that needs it.
 import { ProtobufWriter } from '../../../protocols/exposition/protobuf-writer.ts'
-import { pushTo } from '../../base/multi-map.ts'
+import { pushTo } from '../../core/base/multi-map.ts'
 import { SampleList, type ListedSample } from '../../../protocols/exposition/sample-list.ts'
 import { TextWriter } from '../../../protocols/exposition/text-writer.ts'
 import { Desc, type MetricOptions } from './desc.ts'

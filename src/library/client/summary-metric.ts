@@ -1,6 +1,6 @@
 // Summaries: quantiles over the last minutes. Several streams start one after the other, and each gets all later
 // observations. The oldest is shown, and is replaced when it is `maxAgeMs` old.
-import { growTo } from '../../base/grow-column.ts'
+import { growTo } from '../../core/base/grow-column.ts'
 import type { FamilyWriter } from '../../../protocols/exposition/family-writer.ts'
 import type { Desc } from './desc.ts'
 import { fixLabels } from './fixed-labels.ts'

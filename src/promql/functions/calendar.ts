@@ -1,5 +1,5 @@
 // Computes dates in UTC from Unix seconds, for the functions year() … minute().
-import { calendarDay, daysInMonth, daysOf, type CalendarDay } from '../../base/calendar.ts'
+import { calendarDay, daysInMonth, daysOf, type CalendarDay } from '../../core/base/calendar.ts'
 
 const daysAt = (seconds: number): number => Math.floor(seconds / 86400)
 const dateAt = (seconds: number): CalendarDay => calendarDay(daysAt(seconds))

@@ -1,18 +1,18 @@
 // The two operations behind `sum(rate(…))` on native histograms, for the usual case in which no bucket has to be added
-// or merged. They give the same bits as the general operations of src/model/, without their temporary arrays.
-import { pooledBuckets } from '../../model/bucket-pool.ts'
-import { Compensated } from '../../model/compensated.ts'
-import { counterReset, type Histogram, type Span } from '../../model/histogram.ts'
+// or merged. They give the same bits as the general operations of src/core/model/, without their temporary arrays.
+import { pooledBuckets } from '../../core/model/bucket-pool.ts'
+import { Compensated } from '../../core/model/compensated.ts'
+import { counterReset, type Histogram, type Span } from '../../core/model/histogram.ts'
 import {
   boundsMatch,
   collision,
   combinedReset,
   usesCustomBuckets,
   type MutableHistogram,
-} from '../../model/histogram-arithmetic.ts'
-import { exponentialBound } from '../../model/histogram-bounds.ts'
-import { noBuckets, noSpans, spansOf } from '../../model/histogram-buckets.ts'
-import type { HistogramSum } from '../../model/histogram-sum.ts'
+} from '../../core/model/histogram-arithmetic.ts'
+import { exponentialBound } from '../../core/model/histogram-bounds.ts'
+import { noBuckets, noSpans, spansOf } from '../../core/model/histogram-buckets.ts'
+import type { HistogramSum } from '../../core/model/histogram-sum.ts'
 
 /** Larger histograms are left to the general operations. */
 export const bucketsMax = 1024

@@ -1,9 +1,9 @@
 // histogram_quantile, histogram_quantiles and histogram_fraction, for vectors with classic buckets, native histograms,
 // or both. The buckets of each classic histogram are found once, and then only their counts are collected at each step.
 // Source: prometheus promql/functions.go.
-import { keyBytes, labelSetBytes } from '../../base/query-memory/estimate.ts'
-import { labelsKey, labelValue, metricName, withLabel, withoutLabels, type Labels } from '../../model/labels.ts'
-import { openMetricsFloat, parseGoFloat } from '../../model/number-text.ts'
+import { keyBytes, labelSetBytes } from '../../core/base/query-memory/estimate.ts'
+import { labelsKey, labelValue, metricName, withLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { openMetricsFloat, parseGoFloat } from '../../core/model/number-text.ts'
 import type { Annotations } from '../annotations.ts'
 import type { Span } from '../ast.ts'
 import {
@@ -21,7 +21,7 @@ import {
 import { duplicateError } from '../budget.ts'
 import type { FunctionContext } from './instant.ts'
 import { ClassicBuckets, nativeFraction, nativeQuantile } from './quantile.ts'
-import type { Histogram } from '../../model/histogram.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
 
 /** Buckets of one classic histogram, ascending by bound. */
 type Classic = Readonly<{ labels: Labels; rows: readonly number[]; bounds: readonly number[] }>

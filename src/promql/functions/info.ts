@@ -1,9 +1,17 @@
 // info(): adds the labels of info series, such as target_info, to the series with the same identifying labels. Source:
 // prometheus promql/info.go. The value of an info series is the time of its sample here, so that the newer of two
 // series with the same labels counts.
-import { keyPart, labelsKey, labelValue, metricName, printLabels, withLabel, type Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
+import {
+  keyPart,
+  labelsKey,
+  labelValue,
+  metricName,
+  printLabels,
+  withLabel,
+  type Labels,
+} from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
 import { executionError, duplicateError } from '../budget.ts'
 import {
   absent,

@@ -1,9 +1,9 @@
 // Functions of instant vectors and scalars. They work on columns, cell by cell. Source: prometheus promql/functions.go.
-import { threadCaches } from '../../base/memory/thread-caches.ts'
-import { compareLabels, compareText, isUtf8Name, labelValue, withLabel, type Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
-import { compileRegex } from '../../model/regex.ts'
+import { threadCaches } from '../../core/base/memory/thread-caches.ts'
+import { compareLabels, compareText, isUtf8Name, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
+import { compileRegex } from '../../core/model/regex.ts'
 import { executionError, type Budget } from '../budget.ts'
 import {
   absent,
@@ -20,9 +20,9 @@ import {
   startVector,
   type Vector,
 } from '../vector.ts'
-import type { Histogram } from '../../model/histogram.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
 import { calendarBeyond, calendarFunctions } from './calendar.ts'
-import { labelSetBytes } from '../../base/query-memory/estimate.ts'
+import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 
 /** What all functions need: whether names are removed at the end of the query, and the budget. */
 export type FunctionContext = Readonly<{ delayed: boolean; budget: Budget }>

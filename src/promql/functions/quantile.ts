@@ -1,9 +1,9 @@
 // Quantiles and fractions of one histogram, classic or native. Source: prometheus promql/quantile.go.
-import type { Histogram } from '../../model/histogram.ts'
-import { usesCustomBuckets } from '../../model/histogram-arithmetic.ts'
-import { BucketList } from '../../model/histogram-buckets.ts'
-import { fractionBelow } from '../../model/histogram-trim.ts'
-import { Compensated } from '../../model/compensated.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { usesCustomBuckets } from '../../core/model/histogram-arithmetic.ts'
+import { BucketList } from '../../core/model/histogram-buckets.ts'
+import { fractionBelow } from '../../core/model/histogram-trim.ts'
+import { Compensated } from '../../core/model/compensated.ts'
 import type { Annotations } from '../annotations.ts'
 import type { Span } from '../ast.ts'
 

@@ -1,8 +1,8 @@
 // Range functions on native histograms, one window at a time. Source: prometheus promql/functions.go. A window is the
 // range [a, b) of a series' histograms. Results are new histograms, or null if there is none.
-import { growthFactor, growthFactorFromStart, startedAnew, startOverlaps } from '../../kernels/counter.ts'
+import { growthFactor, growthFactorFromStart, startedAnew, startOverlaps } from '../kernels/counter.ts'
 import { scaledDifference } from './histogram-kernels.ts'
-import { counterReset, type Histogram } from '../../model/histogram.ts'
+import { counterReset, type Histogram } from '../../core/model/histogram.ts'
 import {
   add,
   compact,
@@ -14,9 +14,9 @@ import {
   subtract,
   usesCustomBuckets,
   withCounterReset,
-} from '../../model/histogram-arithmetic.ts'
-import { addToSum, finishSum, startSum, type HistogramSum } from '../../model/histogram-sum.ts'
-import { detectReset } from '../../model/histogram-reset.ts'
+} from '../../core/model/histogram-arithmetic.ts'
+import { addToSum, finishSum, startSum, type HistogramSum } from '../../core/model/histogram-sum.ts'
+import { detectReset } from '../../core/model/histogram-reset.ts'
 import type { Annotations } from '../annotations.ts'
 import type { Span } from '../ast.ts'
 

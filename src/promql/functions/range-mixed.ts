@@ -1,9 +1,9 @@
 // Range functions that follow the samples of a window in time order, where floats and histograms may alternate.
-import { startedAnew } from '../../kernels/counter.ts'
-import { firstAfter, type WindowFrame } from '../../kernels/window.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { equals } from '../../model/histogram-arithmetic.ts'
-import { detectReset } from '../../model/histogram-reset.ts'
+import { startedAnew } from '../kernels/counter.ts'
+import { firstAfter, type WindowFrame } from '../kernels/window.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { equals } from '../../core/model/histogram-arithmetic.ts'
+import { detectReset } from '../../core/model/histogram-reset.ts'
 import { floatSample } from '../vector.ts'
 import { histogramInstantGrowth, type HistogramSeries, type Noting } from './range-histograms.ts'
 

@@ -6,14 +6,8 @@
 // the modifiers `anchored` and `smoothed`, windows also include the lookback before the range, or on both sides.
 //
 // The query's Budget counts work (`tick`), memory (`reserve`), and the samples in use (`take`, then `give`).
-import { weightedOverTime, type WeightedResult } from '../../kernels/weighted.ts'
-import {
-  countEvents,
-  extendedGrowth,
-  extrapolatedGrowth,
-  growthWithStarts,
-  instantGrowth,
-} from '../../kernels/counter.ts'
+import { weightedOverTime, type WeightedResult } from '../kernels/weighted.ts'
+import { countEvents, extendedGrowth, extrapolatedGrowth, growthWithStarts, instantGrowth } from '../kernels/counter.ts'
 import {
   countOverTime,
   edgeOverTime,
@@ -24,13 +18,13 @@ import {
   quantileOverTime,
   sumOverTime,
   varianceOverTime,
-} from '../../kernels/over-time.ts'
-import { integralOverTime, isIntegralRule, regressionOverTime, smoothingOverTime } from '../../kernels/trend.ts'
-import { firstAfter, windowBounds, WindowFrame } from '../../kernels/window.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { histogramSize } from '../../model/histogram-arithmetic.ts'
-import { labelValue, metricName, type Labels } from '../../model/labels.ts'
-import type { SampleColumns } from '../../model/samples.ts'
+} from '../kernels/over-time.ts'
+import { integralOverTime, isIntegralRule, regressionOverTime, smoothingOverTime } from '../kernels/trend.ts'
+import { firstAfter, windowBounds, WindowFrame } from '../kernels/window.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { histogramSize } from '../../core/model/histogram-arithmetic.ts'
+import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
+import type { SampleColumns } from '../../core/model/samples.ts'
 import type { Annotations } from '../annotations.ts'
 import type { Span } from '../ast.ts'
 import { executionError, type Budget } from '../budget.ts'

@@ -1,6 +1,6 @@
 // Separates the floats of a series from its histograms and staleness markers, so that kernels get plain numbers.
-import type { SampleColumns } from '../../model/samples.ts'
-import { isStaleAt } from '../../model/staleness.ts'
+import type { SampleColumns } from '../../core/model/samples.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
 import type { HistogramSeries } from './range-histograms.ts'
 
 /** Removes staleness markers in place; returns the new length. */

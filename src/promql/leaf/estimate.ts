@@ -4,9 +4,9 @@
 //
 // A leaf is a selector with the work that is done for each of its series. A probe is a series that is read for the
 // estimate, and a hit is a probe that gives a row of the result.
-import type { SeriesSet } from '../../model/samples.ts'
+import type { SeriesSet } from '../../core/model/samples.ts'
 import { LiveMemory } from '../memory.ts'
-import type { Steps } from '../../base/steps.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import type { LeafResult } from './leaf-result.ts'
 import { sparsityOf } from './sparsity.ts'
 

@@ -1,7 +1,7 @@
 // What a leaf returns: plain data, which may be sent to other threads and nodes. A leaf is a selector with the work
 // that a shard does for each of its series. The result has a row for each series, with a cell for each step.
-import type { Histogram } from '../../model/histogram.ts'
-import type { Labels } from '../../model/labels.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import type { PartialAggregate } from '../aggregation.ts'
 import type { Annotation } from '../annotations.ts'
 import type { Vector } from '../vector.ts'

@@ -8,17 +8,17 @@
 // A vector has a row for each series, and a row has a cell for each step; `base` is the index of a row's first cell.
 // Probes are a few of the selected series, which are evaluated to estimate the whole result. The query's Budget counts
 // work (`tick`), memory (`reserve`, `release`) and samples (`take`, `give`).
-import type { SampleColumns, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
-import { returnColumns, takeColumns } from '../../model/samples.ts'
-import { firstAfter, newestSamples } from '../../kernels/window.ts'
-import { ReusedBuckets, unpoolAll } from '../../model/bucket-pool.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { histogramSize, withCounterReset, usesCustomBuckets } from '../../model/histogram-arithmetic.ts'
-import { counterReset } from '../../model/histogram.ts'
-import { metricName, type Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { isStaleAt } from '../../model/staleness.ts'
-import { firstAtOrBeyond, interpolated } from '../../kernels/counter.ts'
+import type { SampleColumns, SeriesSource, StepWindows, SummaryKind } from '../../core/model/samples.ts'
+import { returnColumns, takeColumns } from '../../core/model/samples.ts'
+import { firstAfter, newestSamples } from '../kernels/window.ts'
+import { ReusedBuckets, unpoolAll } from '../../core/model/bucket-pool.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { histogramSize, withCounterReset, usesCustomBuckets } from '../../core/model/histogram-arithmetic.ts'
+import { counterReset } from '../../core/model/histogram.ts'
+import { metricName, type Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
+import { firstAtOrBeyond, interpolated } from '../kernels/counter.ts'
 import { Accumulator, Grouping, type AccumulatedOp } from '../aggregation.ts'
 import { Annotations } from '../annotations.ts'
 import type { PromqlFeatures, Span } from '../ast.ts'
@@ -29,7 +29,7 @@ import { RangeRunner, type RangeCall, type WindowTimes } from '../functions/rang
 import { traitsOf } from '../functions/signatures.ts'
 import { stripBuckets } from '../histogram-stats.ts'
 import { isSequential, withNativeAsClassic } from '../native-as-classic.ts'
-import { finishSteps, type Steps } from '../../base/steps.ts'
+import { finishSteps, type Steps } from '../../core/base/steps.ts'
 import { keepExtremes } from '../ranking.ts'
 import {
   cellBytes,
@@ -43,7 +43,7 @@ import {
   type HistogramRow,
   type Vector,
 } from '../vector.ts'
-import { labelSetBytes } from '../../base/query-memory/estimate.ts'
+import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 import { histogramRowBytes, rawSeriesBytes } from '../memory.ts'
 import { estimateSteps, type ProbeRunner } from './estimate.ts'
 import type { LeafResult, LeafStats, RawSeries } from './leaf-result.ts'

@@ -1,5 +1,5 @@
 // Merges the results of a leaf from several sources.
-import { appendAll } from '../../base/append-all.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import { Accumulator, Grouping, type PartialAggregate } from '../aggregation.ts'
 import { Annotations } from '../annotations.ts'
 import type { Budget } from '../budget.ts'

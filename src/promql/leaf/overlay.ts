@@ -1,5 +1,5 @@
 // Combines results of a leaf that have the same series but different steps, as those of the storage and of a bucket do.
-import { labelsKey } from '../../model/labels.ts'
+import { labelsKey } from '../../core/model/labels.ts'
 import { absent, rowHasSamples, type Vector } from '../vector.ts'
 import type { LeafResult } from './leaf.ts'
 

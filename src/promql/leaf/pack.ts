@@ -1,8 +1,8 @@
 // Prepares results of leaves for another thread or node.
-import type { Labels } from '../../model/labels.ts'
-import { packLabels, unpackLabels, type PackedLabels } from '../../model/packed-labels.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { packLabels, unpackLabels, type PackedLabels } from '../../core/model/packed-labels.ts'
 import type { LeafResult } from './leaf.ts'
-import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import { copiedBytes } from '../../core/base/query-memory/estimate.ts'
 import { LiveMemory } from '../memory.ts'
 
 /** A leaf's result that can be sent to another thread. It has to be unpacked there. */

@@ -4,16 +4,16 @@
 // fingerprints, which are hashes of the labels (../leaf-schedule.ts).
 //
 //   rows of the leaf → label_replace, join with a vector from the coordinator, … → rows | partial aggregate
-import { PromhiveError } from '../../base/errors.ts'
-import type { Labels } from '../../model/labels.ts'
-import { packLabels, unpackLabels, type PackedLabels } from '../../model/packed-labels.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { packLabels, unpackLabels, type PackedLabels } from '../../core/model/packed-labels.ts'
 import { accumulated } from '../aggregate-result.ts'
 import { Annotations, type Annotation } from '../annotations.ts'
 import type { Budget } from '../budget.ts'
 import { LiveMemory } from '../memory.ts'
 import { keepExtremes } from '../ranking.ts'
 import { applyOperation, type Operand, type SeriesOperation } from '../series-operations.ts'
-import type { Steps } from '../../base/steps.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import { cellBytes, type Vector } from '../vector.ts'
 import { fingerprintsOf } from './fingerprints.ts'
 import type { LeafResult } from './leaf-result.ts'

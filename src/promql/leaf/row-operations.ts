@@ -1,6 +1,6 @@
 // Operators and functions that a leaf applies to each series, before it aggregates or returns it. They change a row in
 // place.
-import { multiply } from '../../model/histogram-arithmetic.ts'
+import { multiply } from '../../core/model/histogram-arithmetic.ts'
 import type { Annotations } from '../annotations.ts'
 import type { BinaryOp, Span } from '../ast.ts'
 import { clamped, floatFunction, rounded } from '../functions/instant.ts'

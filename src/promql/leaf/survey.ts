@@ -3,9 +3,9 @@
 //
 // Surveys of all leaves decide whether a query is divided into slices of time (plan/slicing.ts). The leaf that noticed
 // sparse series cannot decide that alone: it has seen only its first series, and nothing of the other leaves.
-import type { Steps } from '../../base/steps.ts'
-import { labelsKey, metricNameLabel, valuesKey, withoutLabels, type Labels } from '../../model/labels.ts'
-import type { SeriesSet } from '../../model/samples.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { labelsKey, metricNameLabel, valuesKey, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import type { SeriesSet } from '../../core/model/samples.ts'
 import type { Budget } from '../budget.ts'
 import { probesMax, probesOf, type ProbeRunner } from './estimate.ts'
 import type { CellCounts } from './leaf-result.ts'

@@ -4,8 +4,8 @@
 //
 // A leaf is the part of a query that reads one selector. Its `startMs` is the start of the first step's window, and its
 // `endMs` the end of the last step's. With `@` (`fixedMs`), all steps have the same window.
-import type { SampleColumns, SeriesSource } from '../../model/samples.ts'
-import { isStaleAt } from '../../model/staleness.ts'
+import type { SampleColumns, SeriesSource } from '../../core/model/samples.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
 import type { Leaf } from './leaf.ts'
 
 /** The steps [from, to) whose windows overlap a closed range of time. */

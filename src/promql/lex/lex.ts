@@ -2,7 +2,7 @@
 // and brackets, in braces (where all words are label names), or in brackets (which have only durations and arithmetic
 // on them).
 
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 import { describeCodePoint, quoteChar } from './string.ts'
 import { keywords, type Token, type TokenKind } from './token.ts'
 

@@ -1,6 +1,6 @@
 // Decodes quoted strings of PromQL.
 
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 
 const simpleEscapes: Readonly<Record<string, string>> = {
   a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v', '\\': '\\', "'": "'", '"': '"',

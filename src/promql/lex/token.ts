@@ -1,6 +1,6 @@
 // The tokens of PromQL, and how error messages name them.
 
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 
 /**
  * A token kind: `keyword` words have their own name as kind (`sum`, `by`, `and`), signs are themselves, the rest is

@@ -1,7 +1,7 @@
 // Parses durations in ranges, steps and offsets: literals, arithmetic, step(), range(), min_of() and max_of().
 
-import { parseDuration } from '../../model/duration.ts'
-import { goFloatProblem, parseGoFloat, parseGoInteger } from '../../model/number-text.ts'
+import { parseDuration } from '../../core/model/duration.ts'
+import { goFloatProblem, parseGoFloat, parseGoInteger } from '../../core/model/number-text.ts'
 import type { DurationExpr, NumberLiteral, Span } from '../ast.ts'
 import type { Token } from '../lex/token.ts'
 import type { TokenStream } from './tokens.ts'

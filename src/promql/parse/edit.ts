@@ -1,7 +1,7 @@
 // Changes the matchers of all selectors in an expression,
 // for `promtool promql label-matchers set | delete` and for the enforced labels of tenants.
 
-import type { Matcher } from '../../model/matcher.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import type { Expr, VectorSelector } from '../ast.ts'
 
 /** Sets a matcher in all selectors. It replaces matchers for the same label. */

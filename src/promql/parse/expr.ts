@@ -4,7 +4,7 @@
 //   < what follows an expression: [ ] offset @ anchored smoothed
 //   A sign binds like *, so that -2^2 is -(2^2).
 
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 import type { Aggregate, AggregateOp, Binary, BinaryOp, Call, Expr, PromqlFeatures, VectorMatching } from '../ast.ts'
 import { functionSignatures } from '../functions/signatures.ts'
 import { unquoteString } from '../lex/string.ts'

@@ -1,9 +1,9 @@
 // The PromQL parser: returns a syntax tree, or problems with their positions. It never throws, whatever the text.
 
-import { appendAll } from '../../base/append-all.ts'
-import { utf8Length } from '../../base/bytes.ts'
-import { limits } from '../../base/limits.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { utf8Length } from '../../core/base/bytes.ts'
+import { limits } from '../../core/base/limits.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import type { DurationExpr, Expr, Problem, PromqlFeatures } from '../ast.ts'
 import { checkExpr } from '../check.ts'
 import { canBeMetricName } from '../lex/token.ts'

@@ -1,9 +1,9 @@
 // Parses selectors and label lists: `name{a="b", "quoted.name"=~"x"}`, `by (a, "b.c")`.
 
-import { quote } from '../../model/labels.ts'
-import type { MatchKind, Matcher } from '../../model/matcher.ts'
-import { compileMatcher, keptPatternBytes, patternBytes } from '../../model/matching.ts'
-import { messageOf } from '../../base/errors.ts'
+import { quote } from '../../core/model/labels.ts'
+import type { MatchKind, Matcher } from '../../core/model/matcher.ts'
+import { compileMatcher, keptPatternBytes, patternBytes } from '../../core/model/matching.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import { unquoteString } from '../lex/string.ts'
 import { canBeLabelName, type Token } from '../lex/token.ts'
 import type { VectorSelector } from '../ast.ts'

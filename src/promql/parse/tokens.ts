@@ -1,8 +1,8 @@
 // What all parts of the PromQL parser share: the tokens with one look ahead, the problems, and the limits of nesting
 // and memory.
 
-import { limits } from '../../base/limits.ts'
-import { compileLimit, memoryExcess } from '../../base/memory/client-memory.ts'
+import { limits } from '../../core/base/limits.ts'
+import { compileLimit, memoryExcess } from '../../core/base/memory/client-memory.ts'
 import type { Problem, Span } from '../ast.ts'
 import { describeToken, type Token, type TokenKind } from '../lex/token.ts'
 import { Lexer } from '../lex/lex.ts'

@@ -2,7 +2,7 @@
 // whether they do is decided while the query runs (../leaf-schedule.ts).
 //
 //   sum by (node) (label_replace(x, …) * on (pod) group_left (node) y)   →  leaf x, links [label_replace, * with operand y], sum by (node)
-import { onlyLabels, type Labels } from '../../model/labels.ts'
+import { onlyLabels, type Labels } from '../../core/model/labels.ts'
 import type { Leaf, LeafAggregate } from '../leaf/leaf.ts'
 import { changesMetric, isSetOperator } from '../operators.ts'
 import { labelFunctions, seriesOperationOf, type SeriesOperation } from '../series-operations.ts'

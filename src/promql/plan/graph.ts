@@ -1,7 +1,7 @@
 // The nodes and leaves of a plan while it is built. Equal ones are shared, and each leaf gets the stage in which its
 // parameters are known.
-import { labelsKey } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { labelsKey } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import type { PromqlFeatures, ValueType } from '../ast.ts'
 import type { Grid, Leaf } from '../leaf/leaf.ts'
 import { leafKey } from './keys.ts'

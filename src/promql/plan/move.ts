@@ -1,6 +1,6 @@
 // Moves the plan of an instant query to another time. Rules run the same query again and again, and this costs much
 // less than planning.
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../core/base/assert.ts'
 import type { Node, Plan } from './node.ts'
 
 /** Returns the plan that the planner would make for `timeMs`. The given one is not changed, and must be movable. */

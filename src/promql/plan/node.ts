@@ -1,6 +1,6 @@
 // The types of a query plan. Leaves read samples, and run next to the data. Nodes form the expression that combines the
 // leaves' results. Each node has a grid: the times at which it is evaluated. A node's input is called `of`.
-import type { Matcher } from '../../model/matcher.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import type { AggregateOp, BinaryOp, PromqlFeatures, Span, ValueType, VectorMatching } from '../ast.ts'
 import type { RangeCall } from '../functions/range.ts'
 import type { Grid, Leaf } from '../leaf/leaf.ts'

@@ -5,7 +5,7 @@
 //
 // Only series with one metric name qualify. Others may become equal when they lose their names, which is an error that
 // no shard can see.
-import { metricNameLabel } from '../../model/labels.ts'
+import { metricNameLabel } from '../../core/model/labels.ts'
 import type { Call, Expr, VectorSelector } from '../ast.ts'
 import { valueType } from '../check.ts'
 import { histogramFunctions } from '../functions/quantile.ts'

@@ -11,11 +11,11 @@
 // argument of `PlanGraph.node` is a key by which equal nodes are recognized and shared.
 //
 // Source of the rules: prometheus promql/engine.go PreprocessExpr, promql/durations.go.
-import { appendAll } from '../../base/append-all.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import { isUtf8Name, metricNameLabel, quote } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { limits } from '../../core/base/limits.ts'
+import { isUtf8Name, metricNameLabel, quote } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import type {
   Aggregate,
   Binary,

@@ -1,5 +1,5 @@
 // Resolves the `@` modifiers, offsets and duration expressions of a query to milliseconds.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { AtModifier, DurationExpr, VectorSelector } from '../ast.ts'
 import { durationValue, type DurationContext } from '../duration-value.ts'
 import type { Grid } from '../leaf/leaf.ts'

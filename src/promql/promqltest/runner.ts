@@ -1,11 +1,11 @@
 // Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go; an instant query is also
 // evaluated with `@` on every selector at other times, and in the middle of a range query, and must give the same.
-import type { Histogram } from '../../model/histogram.ts'
-import { boundsMatch, compact } from '../../model/histogram-arithmetic.ts'
-import { spansMatch } from '../../model/histogram-buckets.ts'
-import { printTestHistogram } from '../../model/histogram-text.ts'
-import { ClassicHistogram, classicPart } from '../../model/histogram-classic.ts'
-import { checkHistogram } from '../../model/histogram-check.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { boundsMatch, compact } from '../../core/model/histogram-arithmetic.ts'
+import { spansMatch } from '../../core/model/histogram-buckets.ts'
+import { printTestHistogram } from '../../core/model/histogram-text.ts'
+import { ClassicHistogram, classicPart } from '../../core/model/histogram-classic.ts'
+import { checkHistogram } from '../../core/model/histogram-check.ts'
 import {
   compareLabels,
   labelsKey,
@@ -14,10 +14,10 @@ import {
   printLabels,
   withLabel,
   type Labels,
-} from '../../model/labels.ts'
-import { formatFloatG, parseGoFloat } from '../../model/number-text.ts'
-import { isStale } from '../../model/staleness.ts'
-import { messageOf } from '../../base/errors.ts'
+} from '../../core/model/labels.ts'
+import { formatFloatG, parseGoFloat } from '../../core/model/number-text.ts'
+import { isStale } from '../../core/model/staleness.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import type { AtModifier, Expr } from '../ast.ts'
 import { Budget } from '../budget.ts'
 import { matrixSeries, plan, runQuery, type QueryResult, type QueryValue, type VectorSample } from '../engine.ts'

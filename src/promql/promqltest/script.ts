@@ -1,10 +1,10 @@
 // Parses the promqltest language into commands with their line numbers. Grammar: prometheus
 // promql/promqltest/README.md.
-import { pushTo } from '../../base/multi-map.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { compileRegex, type Regex } from '../../model/regex.ts'
-import { parseGoFloat, parseGoInteger } from '../../model/number-text.ts'
-import { labelsEqual, labelsKey, type Labels } from '../../model/labels.ts'
+import { pushTo } from '../../core/base/multi-map.ts'
+import { parseDuration } from '../../core/model/duration.ts'
+import { compileRegex, type Regex } from '../../core/model/regex.ts'
+import { parseGoFloat, parseGoInteger } from '../../core/model/number-text.ts'
+import { labelsEqual, labelsKey, type Labels } from '../../core/model/labels.ts'
 import { unquoteString } from '../lex/string.ts'
 import { parseMetric, parseSeriesDescription, type SequenceValue } from './series-description.ts'
 

@@ -1,12 +1,12 @@
 // Parses series in test files: `metric{label="value"} 1 2+3x4 _ stale {{schema:1 count:3 sum:5 buckets:[1 2]}}x2`.
 // Grammar: prometheus docs/configuration/unit_testing_rules.md and promql/parser (series descriptions).
 // Used by promqltest and by unit tests of rules.
-import { counterReset, type CounterReset, type Histogram, type Span } from '../../model/histogram.ts'
-import { add, subtract } from '../../model/histogram-arithmetic.ts'
-import { noBuckets, noSpans } from '../../model/histogram-buckets.ts'
-import { labelsFrom, quote, type Labels } from '../../model/labels.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { staleNaN } from '../../model/staleness.ts'
+import { counterReset, type CounterReset, type Histogram, type Span } from '../../core/model/histogram.ts'
+import { add, subtract } from '../../core/model/histogram-arithmetic.ts'
+import { noBuckets, noSpans } from '../../core/model/histogram-buckets.ts'
+import { labelsFrom, quote, type Labels } from '../../core/model/labels.ts'
+import { parseDuration } from '../../core/model/duration.ts'
+import { staleNaN } from '../../core/model/staleness.ts'
 import { parseMetricSelector } from '../parse/parse.ts'
 
 /** An entry of a sequence. `hintSet`: the text states the counter reset hint of the histogram. */

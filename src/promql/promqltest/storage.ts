@@ -1,16 +1,16 @@
 // Stores series in memory, for promqltest and for unit tests of rules.
-import { counterReset, type CounterReset, type Histogram } from '../../model/histogram.ts'
-import { boundsMatch, withCounterReset } from '../../model/histogram-arithmetic.ts'
-import { detectReset } from '../../model/histogram-reset.ts'
-import { compareLabels, labelsKey, labelValue, type Labels } from '../../model/labels.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import type { SampleColumns, SelectQuery, SeriesSet, SeriesSource } from '../../model/samples.ts'
-import { isStale } from '../../model/staleness.ts'
+import { counterReset, type CounterReset, type Histogram } from '../../core/model/histogram.ts'
+import { boundsMatch, withCounterReset } from '../../core/model/histogram-arithmetic.ts'
+import { detectReset } from '../../core/model/histogram-reset.ts'
+import { compareLabels, labelsKey, labelValue, type Labels } from '../../core/model/labels.ts'
+import { compileMatchers } from '../../core/model/matching.ts'
+import type { SampleColumns, SelectQuery, SeriesSet, SeriesSource } from '../../core/model/samples.ts'
+import { isStale } from '../../core/model/staleness.ts'
 
 type StoredSeries = {
   labels: Labels
   times: number[]
-  /** Staleness markers are stored as bits: see model/staleness.ts. */
+  /** Staleness markers are stored as bits: see core/model/staleness.ts. */
   values: number[]
   histograms: (Histogram | null)[]
   startTimes: number[]

@@ -1,8 +1,8 @@
 // Decides which node of a hive uploads (shipping.ts). One node is assigned the uploads, and another takes over if
 // uploads stall. If two nodes upload at once, the bucket has a window twice, and all readers ignore one of the two
 // blocks.
-import type { Clock } from '../../ports/clock.ts'
-import type { Shipping } from '../../history/service/shipping.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Shipping } from '../../storage/bucket/service/shipping.ts'
 
 export type HiveShippingDependencies = Readonly<{
   clock: Pick<Clock, 'nowMs'>

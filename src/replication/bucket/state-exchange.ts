@@ -11,11 +11,11 @@ import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { decodeJsonText, encodeJsonText, type JsonText, type RequestSubject } from '../../../protocols/bus/subject.ts'
 import { sendRequest, serve } from '../../../cluster/messaging.ts'
-import type { NodeId } from '../../model/ids.ts'
+import type { NodeId } from '../../core/model/ids.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { HistoryState } from '../../history/service/state.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
+import type { HistoryState } from '../../storage/bucket/service/state.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
 
 export type StateExchangeDependencies = Readonly<{
   bus: Bus

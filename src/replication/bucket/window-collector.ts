@@ -2,10 +2,10 @@
 // (src/replication/bucket/hive-shipping.ts). For each shard, one node with an in-sync replica writes the window as
 // blocks, which this node then fetches.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
-import { appendAll } from '../../base/append-all.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { largest, smallest } from '../../base/extremes.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
+import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { FileTransfer, WindowRequest } from '../../../protocols/bus/peer-message.ts'
 import { operationRequest } from '../peers/operation-request.ts'
@@ -14,8 +14,8 @@ import { requestDeadlineMs, transferDeadlineMs } from '../../../actors/membershi
 import type { ReplicaFetcher } from '../replicas/replica-fetcher.ts'
 import type { PeerResponder } from '../peers/peer-responder.ts'
 import type { Peers } from '../peers/peers.ts'
-import { Cancel } from '../../base/cancel.ts'
-import { operations, type ResponseOf } from '../../storage/shared/operations.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import { operations, type ResponseOf } from '../../storage/shards/shared/operations.ts'
 
 type HiveMembership = Pick<Membership, 'number' | 'table' | 'isAlive' | 'diskOf'>
 

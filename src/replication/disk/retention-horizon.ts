@@ -8,7 +8,7 @@
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 
 export class RetentionHorizon {
   readonly #bus: Bus

@@ -1,7 +1,7 @@
 // Measures how long the disk takes to make something durable, so that a slow disk can be found
 // (actors/membership/slow-nodes.ts).
-import { every, type Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { every, type Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 
 const probeEveryMs = 2_000
 /** How long a measurement says something about the disk. */

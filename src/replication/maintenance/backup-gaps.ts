@@ -1,8 +1,8 @@
 // Finds out which samples a backup of a hive would lack: its gaps. A backup has the same samples as queries return, so
 // this file runs a test query, and takes the query's warnings.
 import type { Backup } from '../../../protocols/http/backup-responses.ts'
-import { Gaps } from '../../storage/shared/gaps.ts'
-import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { Gaps } from '../../storage/shards/shared/gaps.ts'
+import { operations, type SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import { testQuery } from './test-query.ts'
 
 /**

@@ -3,7 +3,7 @@
 import type { Generation } from '../../../protocols/bus/nats-generation.ts'
 import type { ClusterNodeStatus, ClusterStatus, StopCheck } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes, hasLeft, otherNodes } from '../../../protocols/http/node-states.ts'
-import type { NodeId } from '../../model/ids.ts'
+import type { NodeId } from '../../core/model/ids.ts'
 import { describeLoss, lossesWithout, type ReplicaReport } from '../status/node-losses.ts'
 
 export type NodeReport = ReplicaReport &

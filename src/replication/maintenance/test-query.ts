@@ -1,5 +1,5 @@
 // A cheap query that shows whether replicas could answer any other one completely.
-import type { SelectRequest } from '../../storage/shared/operations.ts'
+import type { SelectRequest } from '../../storage/shards/shared/operations.ts'
 
 /** Selects no series, but covers all times, so that a replica with any loss refuses it. */
 export const testQuery: SelectRequest = {

@@ -4,19 +4,19 @@
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { every, type Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { every, type Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { transferredFiles, type ReplicaFetcher } from '../replicas/replica-fetcher.ts'
 import type { Peers } from '../peers/peers.ts'
 import { slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { NodeId } from '../../model/ids.ts'
+import type { NodeId } from '../../core/model/ids.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
-import { broughtDirectory } from '../replicas/sealed-blocks.ts'
-import { Serial } from '../../base/serial.ts'
+import { broughtDirectory } from '../../storage/data-directory/sealed-blocks.ts'
+import { Serial } from '../../core/base/serial.ts'
 
 /** The id under which other nodes fetch the files of these blocks. Other file transfers have random ids. */
 const broughtTransferId = 'brought'

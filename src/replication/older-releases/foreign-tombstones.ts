@@ -1,13 +1,13 @@
 // Keeps deleted samples of foreign blocks from returning after an upgrade from release 0.2. That release imported no
 // foreign blocks: each node had a copy, and recorded deletions only in the tombstones of that copy. So a copy that has
 // missed deletions either gets the tombstones of another node's copy, or is no longer used.
-import type { Logger } from '../../base/logger.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { listNumbered } from '../../ports/foreign-files.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { operations } from '../../storage/shared/operations.ts'
-import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
-import type { BlockMeta } from '../../tsdb/block/meta.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { listNumbered } from '../../core/ports/foreign-files.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
+import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
+import type { BlockMeta } from '../../storage/tsdb/block/meta.ts'
 
 /**
  * Merges tombstones that were fetched to a directory into this node's copies of their blocks, and removes the

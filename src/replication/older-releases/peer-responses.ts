@@ -3,8 +3,8 @@
 // know. On the wire, `look` requests a node's view of some shards, and `early` sends hinted records.
 import type { PeerRequest, PeerView } from '../../../protocols/bus/peer-message.ts'
 import type { OlderResponses, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { NodeId } from '../../model/ids.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { NodeId } from '../../core/model/ids.ts'
 
 /** Throws UNAVAILABLE if the node does not know the request, and the caller cannot do without a response. */
 export function currentResponse<Request extends PeerRequest>(

@@ -2,7 +2,7 @@
 // data. The caller runs the order on this node.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
 import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'

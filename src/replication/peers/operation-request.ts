@@ -1,7 +1,7 @@
 // Builds the request that runs a storage operation on another node, so that its response has the operation's type.
 import type { OperationRequest, ReadOptions } from '../../../protocols/bus/peer-message.ts'
 import type { RespondedBy } from '../../../protocols/bus/peer-responses.ts'
-import type { Operation } from '../../storage/shared/operations.ts'
+import type { Operation } from '../../storage/shards/shared/operations.ts'
 
 /**
  * `RespondedBy` exists only for the compiler: `Peers.request` infers the type of the response from it.

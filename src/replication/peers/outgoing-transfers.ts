@@ -1,10 +1,10 @@
 // The files that this node offers to other nodes. A transfer is a directory under ‹data›/promhive/outgoing with hard
 // links to a replica's files, or with new blocks. The other node gets the transfer's id (`copy` on the wire) and list
 // of files, reads the files in pieces, and then releases the transfer, which removes the directory.
-import { PromhiveError } from '../../base/errors.ts'
-import { every, type Clock } from '../../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import type { Random } from '../../ports/random.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { every, type Clock } from '../../core/ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
+import type { Random } from '../../core/ports/random.ts'
 import type { CopiedFile, FileTransfer, PeerRequest } from '../../../protocols/bus/peer-message.ts'
 import { randomHex } from '../../../actors/membership/joining.ts'
 import { abandonedMs } from '../../../actors/membership/timers.ts'

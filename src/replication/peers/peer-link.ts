@@ -5,9 +5,9 @@
 // Therefore only a few requests may be unconfirmed. A request is confirmed by its response, or by the response to a
 // later ping. A plain limit on concurrency would not count abandoned connections, and would let long queries block
 // short requests.
-import type { Cancellation } from '../../base/cancel.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 
 /** The interval and timeout of pings while a request is pending. */
 export const pingEveryMs = 2_000

@@ -6,11 +6,11 @@
 // node's view of shards, and the field `copy` is a transfer's id. `total` is the number of shards that the requesting
 // node knows, and `isPatient` marks a query's last attempt. `isLookedUp` makes a replica catch up with the end of its
 // log before it is read.
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { Random } from '../../ports/random.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Random } from '../../core/ports/random.ts'
 import type {
   AdminOrder,
   CopiedFile,
@@ -22,9 +22,9 @@ import type {
   ShardTransfer,
   WindowRequest,
 } from '../../../protocols/bus/peer-message.ts'
-import { operations, type Operation } from '../../storage/shared/operations.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { operations, type Operation } from '../../storage/shards/shared/operations.ts'
+import type { LogAppender } from '../../storage/shards/main/appender.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import type { Availability } from '../maintenance/availability.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import { transferredFiles } from '../replicas/replica-fetcher.ts'
@@ -32,14 +32,14 @@ import { unappliedPartOf } from '../reading/unapplied-records.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
 import { questionOf } from '../reading/shard-isolation.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
-import { copiedBytes } from '../../base/query-memory/estimate.ts'
-import { priorities } from '../../base/query-memory/pool.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import { copiedBytes } from '../../core/base/query-memory/estimate.ts'
+import { priorities } from '../../core/base/query-memory/pool.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
+import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import type { ExtractRequest, ImportState, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
+import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Base, PeerResponse } from '../../../protocols/bus/peer-responses.ts'

@@ -1,10 +1,10 @@
 // Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed
 // peer too late. A request is therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or
 // when a ping shows that the peer has restarted (peer-link.ts).
-import { Cancel, type Cancellation } from '../../base/cancel.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Http, HttpResponse, HttpClient } from '../../ports/http.ts'
+import { Cancel, type Cancellation } from '../../core/base/cancel.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Http, HttpResponse, HttpClient } from '../../core/ports/http.ts'
 import { nodeOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import {
   decodeFailure,
@@ -16,12 +16,12 @@ import {
 } from '../../../protocols/bus/peer-message.ts'
 import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import { priorities } from '../../base/query-memory/pool.ts'
-import { reservationOf } from '../../base/query-memory/reservation.ts'
-import { ReservedBody } from '../../ports/reserved-body.ts'
-import type { NodeId } from '../../model/ids.ts'
-import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import { priorities } from '../../core/base/query-memory/pool.ts'
+import { reservationOf } from '../../core/base/query-memory/reservation.ts'
+import { ReservedBody } from '../../core/ports/reserved-body.ts'
+import type { NodeId } from '../../core/model/ids.ts'
+import type { LeavesRequest } from '../../storage/shards/shared/query-protocol.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
 import { currentResponse } from '../older-releases/peer-responses.ts'
 import { PeerLink, pingEveryMs } from './peer-link.ts'
 

@@ -1,7 +1,7 @@
 // The two questions that nodes ask each other when they cannot rely on NATS. Their names on the wire are older than
 // their present use (protocols/bus/peer-message.ts), so callers build them here.
 import type { HintRequest, PeerRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
-import type { ShardId } from '../../model/ids.ts'
+import type { ShardId } from '../../core/model/ids.ts'
 
 /**
  * Asks a node for its view: what it knows about NATS, and about the logs and its replicas of these shards.

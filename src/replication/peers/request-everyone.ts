@@ -4,9 +4,9 @@
 // A channel is one kind of request. Orders, such as to scrape now, also go to all nodes, because any of them may own
 // the target or group.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
-import { appendAll } from '../../base/append-all.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
 import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'

@@ -1,6 +1,6 @@
 // Merges the targets and rule groups that the nodes report (request-everyone.ts), so that each appears once.
-import { targetKey } from '../../api/prometheus/target-selection.ts'
-import { compareText, labelsKey } from '../../model/labels.ts'
+import { targetKey } from '../../web/api/prometheus/target-selection.ts'
+import { compareText, labelsKey } from '../../core/model/labels.ts'
 import type { ActiveTarget, RuleGroupStatus, TargetCount } from '../../../protocols/bus/status.ts'
 
 /** One list from each node. */

@@ -9,9 +9,9 @@ import { sendRequest } from '../../../cluster/messaging.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
-import type { NodeId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { hiveHiddenMsMax } from '../../storage/shared/isolation.ts'
+import type { NodeId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { hiveHiddenMsMax } from '../../storage/shards/shared/isolation.ts'
 
 export type AppendReportsDependencies = Readonly<{
   bus: Bus

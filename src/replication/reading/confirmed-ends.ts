@@ -2,7 +2,7 @@
 // may be missing. NATS confirms that a log ended at some offset at some time; once the replica has received that
 // offset, it is complete up to that time. Each shard is tracked separately, because NATS may respond for one log and
 // not for another.
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 
 /** The state of one replica. */
 type Progress = {

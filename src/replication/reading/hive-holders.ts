@@ -9,8 +9,8 @@
 // respond too, if they have every record that any node knows of. If that fails as well, it reads a partial or stale
 // replica (partial-reads.ts).
 //
-// Unreadable shards and possibly missing samples are reported to the caller as gaps (src/storage/shared/gaps.ts). While
-// NATS is known to be down, a query begins with the poll.
+// Unreadable shards and possibly missing samples are reported to the caller as gaps
+// (src/storage/shards/shared/gaps.ts). While NATS is known to be down, a query begins with the poll.
 //
 // Terms:
 // - Read index: for each shard, the newest offset that any node knew of when the query began (isolation-source.ts).
@@ -22,26 +22,31 @@
 // - Spooled record: one that waits on its writer's disk for NATS. Replicas may get a backlog of these late.
 // - Unapplied record: one that is acknowledged to a client, and that no replica has acked (unapplied-records.ts).
 // - Owed samples: those of a lost log that some node has yet to append to the new log.
-import { appendAll } from '../../base/append-all.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import { nodeOf, totalOf } from '../../../protocols/bus/cluster-table.ts'
-import type { Gaps } from '../../storage/shared/gaps.ts'
-import { operations, type LocalRead, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
+import type { Gaps } from '../../storage/shards/shared/gaps.ts'
+import {
+  operations,
+  type LocalRead,
+  type Operation,
+  type SeriesHolders,
+} from '../../storage/shards/shared/operations.ts'
 import { inSyncNodes, type Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
 import { absentPeerMs, longDeadlineMs, partitionedMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { HiddenAppends, ShardProgress } from '../../../protocols/bus/append-report.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { operationRequest } from '../peers/operation-request.ts'
-import type { AcknowledgedWrites, ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
-import { priorities } from '../../base/query-memory/pool.ts'
-import { reservationOf } from '../../base/query-memory/reservation.ts'
+import type { AcknowledgedWrites, ReadIndex, Visibility } from '../../storage/shards/shared/isolation.ts'
+import { priorities } from '../../core/base/query-memory/pool.ts'
+import { reservationOf } from '../../core/base/query-memory/reservation.ts'
 import type { HiveView } from './hive-view.ts'
 import { ViewPoller } from './view-poller.ts'
 import type { OwnReplicas } from './replica-responder.ts'

@@ -14,9 +14,9 @@
 // others: it then evaluates on what they have, like the survivor of a pair of Prometheus servers. Waiting for certainty
 // would page nobody until the others return.
 import type { PeerView } from '../../../protocols/bus/peer-message.ts'
-import { largest } from '../../base/extremes.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
-import type { Gaps } from '../../storage/shared/gaps.ts'
+import { largest } from '../../core/base/extremes.ts'
+import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
+import type { Gaps } from '../../storage/shards/shared/gaps.ts'
 import type { PolledReplica } from './replica-ranking.ts'
 
 /**

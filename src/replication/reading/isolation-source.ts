@@ -1,7 +1,7 @@
-// Collects the appends that a query must not see (src/storage/shared/isolation.ts). In a hive, every node writes, so
-// each query requests a list of unfinished appends from every node. A list that was published in advance would hide
-// samples that have been acknowledged since. The responses also say how far the logs have come, which gives the query a
-// read index (the offsets that replicas must have applied) without another request.
+// Collects the appends that a query must not see (src/storage/shards/shared/isolation.ts). In a hive, every node
+// writes, so each query requests a list of unfinished appends from every node. A list that was published in advance
+// would hide samples that have been acknowledged since. The responses also say how far the logs have come, which gives
+// the query a read index (the offsets that replicas must have applied) without another request.
 //
 // An append, such as a scrape, is unfinished until all shards have applied their parts. Hiding it keeps a query from
 // seeing half a scrape. A report's `hasBacklog` means that the node has many spooled records, which replicas may lack.
@@ -12,11 +12,11 @@ import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { serve } from '../../../cluster/messaging.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { ReadIndex, UnappliedByNode, Visibility } from '../../storage/shared/isolation.ts'
-import type { SeriesHolders } from '../../storage/shared/operations.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
+import type { ReadIndex, UnappliedByNode, Visibility } from '../../storage/shards/shared/isolation.ts'
+import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
+import type { MetricsRegistry } from '../../core/base/metrics.ts'
 import { AppendReports } from './append-reports.ts'
 import { unappliedPartOf } from './unapplied-records.ts'
 

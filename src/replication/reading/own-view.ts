@@ -3,14 +3,14 @@
 // known here. The fields keep their released names, which `PeerView` explains.
 import { encodeTable, logOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView } from '../../../protocols/bus/peer-message.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { endsAtBase } from '../replicas/log-changes.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { replyMs } from '../../../actors/membership/timers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 
 export type OwnViewDependencies = Readonly<{
   workers: StorageWorkers

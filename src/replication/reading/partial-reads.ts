@@ -7,13 +7,13 @@
 // What such a replica lacks is added to the query's `gaps`, so clients get a warning. Rules ignore the missed records
 // after a warm-up, provided that the replica has the samples from before them, like the server of an HA pair after a
 // downtime. Otherwise no sum or rate would page while its range overlaps the missed time.
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Gaps } from '../../storage/shared/gaps.ts'
-import type { Operations, ResponseOf } from '../../storage/shared/operations.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Gaps } from '../../storage/shards/shared/gaps.ts'
+import type { Operations, ResponseOf } from '../../storage/shards/shared/operations.ts'
 import { nodesWithFiles, type Membership } from '../../../actors/membership/membership.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 
 export type ReplicaKind = 'partial' | 'stale'
 

@@ -2,7 +2,7 @@
 //
 // Completeness comes first, then the chance of a response, then speed. Each preference narrows the choice, unless no
 // replica would remain, so a shard that has any replica is always read.
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 
 /** What a poll of the nodes has shown about a replica (hive-view.ts). */
 export type PolledReplica = Readonly<{

@@ -1,6 +1,6 @@
 // Notices nodes that respond to queries much later than the others, so that later queries prefer other replicas.
-import type { NodeId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { NodeId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 
 /**
  * A node is slow if it takes `slowFactor` times as long as the quickest node would for as many shards, and `slowMs`

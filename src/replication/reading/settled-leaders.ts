@@ -2,11 +2,11 @@
 //
 // A leader applies each record before it acks it. But a new leader may still lack records that its predecessor has
 // acked, so it is trusted only once it is settled: when it has led for `settledMs`.
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { inSyncNodes, leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import { partitionedMs, settledMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
-import type { ReadIndex } from '../../storage/shared/isolation.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
+import type { ReadIndex } from '../../storage/shards/shared/isolation.ts'
 import type { OwnReplicas } from './replica-responder.ts'
 
 export class SettledLeaders {

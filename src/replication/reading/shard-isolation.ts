@@ -6,9 +6,9 @@
 // `shardIsolation`, it follows the order of the request's `shards`.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { OperationRequest } from '../../../protocols/bus/peer-message.ts'
-import type { Isolation } from '../../storage/shared/isolation.ts'
-import { operations } from '../../storage/shared/operations.ts'
-import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
+import type { Isolation } from '../../storage/shards/shared/isolation.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
+import type { LeavesRequest } from '../../storage/shards/shared/query-protocol.ts'
 
 /** Only the operation that runs the leaves of a query has an isolation. */
 export function isolationOf(operation: Readonly<{ name: string }>, request: unknown): Isolation | undefined {

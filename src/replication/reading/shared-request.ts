@@ -1,6 +1,6 @@
 // Lets many callers share one expensive request. A caller never joins a request that has already started, because the
 // response could then show a state from before the call.
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 
 /**
  * Wraps `request` so that all calls made before its next start share that one response. Starts are at least `gapMs`

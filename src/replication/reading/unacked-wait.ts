@@ -6,9 +6,9 @@
 //
 // A rule's query waits here until the local replicas have those records. After a timeout, the query runs anyway.
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
-import type { ShardId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Isolation } from '../../storage/shared/isolation.ts'
+import type { ShardId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Isolation } from '../../storage/shards/shared/isolation.ts'
 import { logSequenceOf } from '../writing/log-sequences.ts'
 
 const waitMsMax = 2_000

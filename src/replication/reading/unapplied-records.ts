@@ -18,9 +18,9 @@ import { heartbeatDueMs } from '../../../actors/membership/timers.ts'
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { otherNodes } from '../../../protocols/http/node-states.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
-import type { UnappliedByNode } from '../../storage/shared/isolation.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
+import type { UnappliedByNode } from '../../storage/shards/shared/isolation.ts'
 
 /** The unapplied records that one query must see, and the replicas that lack them. */
 export class UnappliedRecords {

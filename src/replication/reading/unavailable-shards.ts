@@ -1,10 +1,10 @@
 // Remembers the shards whose in-sync replicas have all failed a query's last attempt. Later queries that accept gaps do
 // not try these replicas until one of their nodes sends heartbeats or responds to a ping.
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 
 /** How often the nodes of an unavailable shard are pinged. */
 const pingEveryMs = 5_000

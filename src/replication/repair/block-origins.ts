@@ -4,14 +4,14 @@
 //
 // Absence from the manifests does not identify a foreign block: the leftover blocks of a removed replica are absent
 // too, and may have samples that were deleted since.
-import { messageOf } from '../../base/errors.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { every, type Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { blockNames, isDamaged } from '../../tsdb/block/directory.ts'
-import { makeBlockForeign } from '../../tsdb/block/foreign.ts'
-import { isOfOtherStorage, readMeta, writeMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { every, type Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { blockNames, isDamaged } from '../../storage/tsdb/block/directory.ts'
+import { makeBlockForeign } from '../../storage/tsdb/block/foreign.ts'
+import { isOfOtherStorage, readMeta, writeMeta, type BlockMeta } from '../../storage/tsdb/block/meta.ts'
 import { setAsideUnreadBlocks } from '../older-releases/foreign-tombstones.ts'
 
 export type BlockOriginsDependencies = Readonly<{ disk: Disk; logger: Logger; dataDirectory: string; hive: string }>

@@ -4,8 +4,8 @@
 import type { PendingSize } from '../../../protocols/bus/heartbeat.ts'
 import type { ForeignBlock, Loss } from '../../../protocols/bus/repair-messages.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { ShardId } from '../../model/ids.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import type { ShardId } from '../../core/model/ids.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
 import type { MeasuredSizesDependencies } from './measured-sizes.ts'
 
 type ImportRoomDependencies = MeasuredSizesDependencies &

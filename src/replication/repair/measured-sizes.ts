@@ -2,14 +2,14 @@
 // block-imports.ts announces these sizes, so that every node can check whether its imports fit within the retention's
 // size limit. Without such a limit, nothing is measured.
 import type { ForeignBlock, ImportSizes } from '../../../protocols/bus/repair-messages.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { lacksRoom } from '../../ports/disk-reserve.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { lacksRoom } from '../../core/ports/disk-reserve.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
-import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
+import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
 
 export type MeasuredSizesDependencies = Readonly<{
   membership: Membership

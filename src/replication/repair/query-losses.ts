@@ -10,9 +10,9 @@
 //
 // An in-sync replica has missed records only if the shard had no better one, so a repair may never come.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
-import type { Gaps } from '../../storage/shared/gaps.ts'
-import { isGap, lossesOf, refuseLosses } from '../../storage/shared/losses.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
+import type { Gaps } from '../../storage/shards/shared/gaps.ts'
+import { isGap, lossesOf, refuseLosses } from '../../storage/shards/shared/losses.ts'
 
 export class QueryLosses {
   /** Collects the query's warnings; undefined if the caller accepts no partial response. */

@@ -7,16 +7,16 @@
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operationRequest } from '../peers/operation-request.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { overlaps } from '../../storage/shared/losses.ts'
-import type { Operation } from '../../storage/shared/operations.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { overlaps } from '../../storage/shards/shared/losses.ts'
+import type { Operation } from '../../storage/shards/shared/operations.ts'
+import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 
 export type ReplicaComparisonDependencies = Readonly<{
   membership: Membership

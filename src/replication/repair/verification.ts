@@ -6,11 +6,11 @@
 // The last step needs `--accept-losses`. To accept a loss is to give up its samples, which ends the warnings of
 // queries. Only the losses that affect queries (`uncovered`) are listed and accepted.
 import type { ReplicaRepair } from './replica-repair.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { printLoss } from '../../storage/shared/losses.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { printLoss } from '../../storage/shards/shared/losses.ts'
+import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import type { NodeVerification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 
 export class StorageVerification {
   readonly #workers: StorageWorkers

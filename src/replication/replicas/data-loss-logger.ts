@@ -4,8 +4,8 @@
 // So that one incident gives one error, only the planner logs the incident, and only after no further loss has been
 // recorded for `logAfterMs`. A node does not log losses from before its start; the API and the metrics keep showing
 // them.
-import type { Logger } from '../../base/logger.ts'
-import { every, type Clock } from '../../ports/clock.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { every, type Clock } from '../../core/ports/clock.ts'
 import { totalLossOf } from '../../../cluster/placement/later-logs.ts'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { GoneStatus } from '../../../protocols/http/cluster-responses.ts'

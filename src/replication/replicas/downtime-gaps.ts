@@ -8,12 +8,12 @@
 // accepts the loss.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { logOf, nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { ShardId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { gapId } from '../../storage/shared/losses.ts'
-import { operations } from '../../storage/shared/operations.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import type { ShardId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { gapId } from '../../storage/shards/shared/losses.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
+import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import type { ConfirmedEnds } from '../reading/confirmed-ends.ts'
 
 type DowntimeGapsDependencies = Readonly<{

@@ -14,11 +14,11 @@
 // of them starts the child's log.
 //
 // A log is intact if NATS has it, with all records that its replicas need in order to continue.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { largest } from '../../base/extremes.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Rng } from '../../base/rng.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { largest } from '../../core/base/extremes.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Rng } from '../../core/base/rng.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import { lossAfter, withRebasedLog, withNewLog } from '../../../cluster/placement/later-logs.ts'
 import { withChild, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
@@ -31,10 +31,10 @@ import {
   type TableRow,
 } from '../../../protocols/bus/cluster-table.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { ReplicaPosition } from '../../storage/main/other-replicas.ts'
+import type { ReplicaPosition } from '../../storage/shards/main/other-replicas.ts'
 import type { Peers } from '../peers/peers.ts'
 import { absentPeerMs, lostMs, pollEveryMs, replyMs, takeOverMs } from '../../../actors/membership/timers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { isFailedAssertion } from '../../../actors/membership/invariant-monitor.ts'
 import { owingNodes, requestReports, type ReplicaReports } from './replica-reports.ts'
 

@@ -2,17 +2,17 @@
 // (its list of applied deletions) usually lists a lost deletion, even if the replica that had applied it never returns
 // (hand-over.ts). A shard ignores a repeated deletion that it has already applied.
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import { Gaps } from '../../storage/shared/gaps.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { missingFrom, readLedgers, recordOnly, repeatOf, requestsOf } from '../../storage/shared/ledger.ts'
-import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
-import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
+import { Gaps } from '../../storage/shards/shared/gaps.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { LogAppender } from '../../storage/shards/main/appender.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { missingFrom, readLedgers, recordOnly, repeatOf, requestsOf } from '../../storage/shards/shared/ledger.ts'
+import { operations, type SeriesHolders } from '../../storage/shards/shared/operations.ts'
+import { ulidTimeMs } from '../../storage/tsdb/block/ulid.ts'
 
 export type LostDeletionsDependencies = Readonly<{
   workers: StorageWorkers
@@ -74,7 +74,8 @@ export async function repeatLostDeletions(
 /**
  * Returns the entry that repeats a lost deletion. Samples that the shard has received after `since.offset` may have
  * been written after the deletion, and must survive. A shard knows only the oldest timestamp among them
- * (src/storage/worker/arrivals.ts), so the repeat ends before that time. A warning leaves the rest to the operator.
+ * (src/storage/shards/worker/arrivals.ts), so the repeat ends before that time. A warning leaves the rest to the
+ * operator.
  */
 export async function sparingLaterSamples(
   deletion: BatchDeletion,

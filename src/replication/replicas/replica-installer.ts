@@ -1,14 +1,14 @@
 // Moves a downloaded replica from its staging directory (replica-fetcher.ts) into the data directory, in place of this
 // node's old replica of the shard. Where the new replica has a loss, the blocks of the old one are kept.
-import type { Offset, ShardId } from '../../model/ids.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { isGap, overlaps, spanOf } from '../../storage/shared/losses.ts'
-import { loadManifest, type Manifest } from '../../storage/shared/manifest-file.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
-import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shared/shard-files.ts'
-import { blockNames, isDamaged, setAsideBlock } from '../../tsdb/block/directory.ts'
-import { readMeta } from '../../tsdb/block/meta.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
+import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { isGap, overlaps, spanOf } from '../../storage/shards/shared/losses.ts'
+import { loadManifest, type Manifest } from '../../storage/shards/shared/manifest-file.ts'
+import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
+import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shards/shared/shard-files.ts'
+import { blockNames, isDamaged, setAsideBlock } from '../../storage/tsdb/block/directory.ts'
+import { readMeta } from '../../storage/tsdb/block/meta.ts'
 
 type Dependencies = Readonly<{ disk: Disk; dataDirectory: string; hive: string; workers: StorageWorkers }>
 

@@ -2,7 +2,7 @@
 // the next reboot of another machine, it may be the only one with the shard's history.
 import { plannedRows, type Membership } from '../../../actors/membership/membership.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 
 /** Why a replica is to be deleted. */
 export type Removal =

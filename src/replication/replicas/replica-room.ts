@@ -2,12 +2,12 @@
 // nodes take over its replicas. Nodes that are already full would run out of memory and fail too, or delete history. So
 // the shards stay at fewer replicas until there is room or the lost node returns.
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { ShardId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { ShardId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { slowRetryMs } from '../../../actors/membership/timers.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import type { DiskRoom } from '../disk/disk-room.ts'
 
 export type ReplicaRoomDependencies = Readonly<{

@@ -2,9 +2,9 @@
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { firstShardsOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { hiveShardsMax } from '../../../protocols/bus/shard-numbers.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { shardDirectory } from '../../storage/shared/shard-files.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { shardDirectory } from '../../storage/shards/shared/shard-files.ts'
 
 type Dependencies = Readonly<{ membership: Membership; disk: Disk; dataDirectory: string }>
 

@@ -7,23 +7,23 @@
 //
 // A base maps series refs to labels at one offset of a log. A sender needs one to start reading there, so each node
 // stores bases on its disk (`#basesFile`) while it has endpoints.
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
-import type { Labels } from '../../model/labels.ts'
-import { every } from '../../ports/clock.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { every } from '../../core/ports/clock.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
-import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../../remote-write/manager.ts'
-import { RemoteWriteMetrics } from '../../remote-write/metrics.ts'
-import { PositionsFile, type PositionStore } from '../../remote-write/positions-file.ts'
-import { reportRemoved } from '../../remote-write/removed-sections.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../../storage/remote-write/manager.ts'
+import { RemoteWriteMetrics } from '../../storage/remote-write/metrics.ts'
+import { PositionsFile, type PositionStore } from '../../storage/remote-write/positions-file.ts'
+import { reportRemoved } from '../../storage/remote-write/removed-sections.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
 import { encodeSent, noOwner, readSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
 import { UnsentMarks } from './unsent-marks.ts'
 import { sharedRequest } from '../reading/shared-request.ts'
 import { pollEveryMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 
 export type HiveRemoteWriteDependencies = Omit<
   ShardSenderDependencies,

@@ -9,12 +9,12 @@ import type { LogRecord, SharedLog } from '../../../cluster/ports.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { SendableRecord } from '../../remote-write/log-merge.ts'
-import type { RetainedLog } from '../../remote-write/manager.ts'
+import type { SendableRecord } from '../../storage/remote-write/log-merge.ts'
+import type { RetainedLog } from '../../storage/remote-write/manager.ts'
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 
 const recentBytesMax = 1 << 20
 /**

@@ -9,19 +9,19 @@
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has
 // overwritten them. So only one node makes new requests. If the sender fails, its successor builds the same request
 // again from the two positions. A position has two numbers: an offset, and an entry within that record.
-import { crc32c } from '../../base/crc32c.ts'
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { smallest } from '../../base/extremes.ts'
-import { count, integer, list, object, text, withDefault } from '../../base/shape.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
+import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
+import { smallest } from '../../core/base/extremes.ts'
+import { count, integer, list, object, text, withDefault } from '../../core/base/shape.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { VersionedValue } from '../../../cluster/ports.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
-import { isSameMark } from '../../remote-write/pace.ts'
-import { isBefore, type EndpointPositions, type Mark } from '../../remote-write/positions.ts'
-import type { PositionsFile, PositionStore } from '../../remote-write/positions-file.ts'
-import { sectionShape, urlOf, type Progress, type Section } from '../../remote-write/sections.ts'
+import { isSameMark } from '../../storage/remote-write/pace.ts'
+import { isBefore, type EndpointPositions, type Mark } from '../../storage/remote-write/positions.ts'
+import type { PositionsFile, PositionStore } from '../../storage/remote-write/positions-file.ts'
+import { sectionShape, urlOf, type Progress, type Section } from '../../storage/remote-write/sections.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 
 /**
  * How often positions are stored while no request is made. Positions advance even without requests, for example past

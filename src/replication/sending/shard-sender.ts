@@ -7,21 +7,21 @@
 //
 // A shard's first log starts at offset 1. A later log, which replaces one that NATS has lost or belongs to the child of
 // a split, starts at a much higher offset. So the first offset, `logStart`, also identifies a log.
-import { Serial } from '../../base/serial.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { Serial } from '../../core/base/serial.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
-import type { Labels } from '../../model/labels.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
 import type { SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
-import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../../remote-write/manager.ts'
-import type { PositionsFile } from '../../remote-write/positions-file.ts'
-import type { Section } from '../../remote-write/sections.ts'
-import { operations, type SeriesColumns } from '../../storage/shared/operations.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../../storage/remote-write/manager.ts'
+import type { PositionsFile } from '../../storage/remote-write/positions-file.ts'
+import type { Section } from '../../storage/remote-write/sections.ts'
+import { operations, type SeriesColumns } from '../../storage/shards/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { SplitSending } from './split-sending.ts'
 import { SentLog } from './sent-log.ts'
@@ -46,7 +46,7 @@ import {
   requestDeadlineMs,
   takeOverMs,
 } from '../../../actors/membership/timers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { firstNeededInLog, newBaseAgeMs, ShardBases } from './shard-bases.ts'
 
 export type ShardSenderDependencies = Readonly<{

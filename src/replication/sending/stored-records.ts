@@ -10,12 +10,12 @@
 import { offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
-import { labelBytes } from '../../model/label-bytes.ts'
-import { labelsKey } from '../../model/labels.ts'
-import { publisherEpochs } from '../../storage/shared/publishers.ts'
-import type { SendableRecord } from '../../remote-write/log-merge.ts'
-import type { SeriesColumns } from '../../storage/shared/operations.ts'
-import type { Offset } from '../../model/ids.ts'
+import { labelBytes } from '../../core/model/label-bytes.ts'
+import { labelsKey } from '../../core/model/labels.ts'
+import { publisherEpochs } from '../../storage/shards/shared/publishers.ts'
+import type { SendableRecord } from '../../storage/remote-write/log-merge.ts'
+import type { SeriesColumns } from '../../storage/shards/shared/operations.ts'
+import type { Offset } from '../../core/model/ids.ts'
 
 /** The number of offsets before the range of a replacement log that are reserved to encode seconds. */
 const reservedOffsets = 2 ** 30

@@ -1,14 +1,14 @@
 // Gives this node's senders the progress of the other shards' senders, so that all keep pace
-// (src/remote-write/pace.ts). The marks are read from the progress in NATS. Unlike a message, the stored progress
-// outlasts its sender, so the other shards also wait while a shard changes its leader.
+// (src/storage/remote-write/pace.ts). The marks are read from the progress in NATS. Unlike a message, the stored
+// progress outlasts its sender, so the other shards also wait while a shard changes its leader.
 //
 // A shard's `unsent` mark has the time of the oldest samples that it has yet to send to an endpoint.
-import type { Clock } from '../../ports/clock.ts'
-import type { HiveProgress } from '../../remote-write/pace.ts'
-import type { Mark } from '../../remote-write/positions.ts'
-import type { Section } from '../../remote-write/sections.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { HiveProgress } from '../../storage/remote-write/pace.ts'
+import type { Mark } from '../../storage/remote-write/positions.ts'
+import type { Section } from '../../storage/remote-write/sections.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { ShardId } from '../../model/ids.ts'
+import type { ShardId } from '../../core/model/ids.ts'
 import type { VersionedValue } from '../../../cluster/ports.ts'
 import { sharedRequest } from '../reading/shared-request.ts'
 import { progressTo, readSent, type Sent } from './sent-positions.ts'

@@ -6,8 +6,8 @@ import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { FeatureName } from '../../config/features.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
-import type { NodeId } from '../../model/ids.ts'
-import type { ProxySettings } from '../../model/net/server-route.ts'
+import type { NodeId } from '../../core/model/ids.ts'
+import type { ProxySettings } from '../../core/model/net/server-route.ts'
 
 /** What service discovery has found on this node, including the targets that other nodes scrape. */
 export type Discovered = Readonly<{

@@ -1,10 +1,10 @@
 // Tests whether this node can connect to the servers that get its notifications, alerts and samples. It takes the route
 // of the real requests, and sends these servers nothing.
-import { printAddress, type Address } from '../../model/net/address.ts'
-import { distinctRoutes, type ServerRoute } from '../../model/net/server-route.ts'
-import { isLoopbackUrl } from '../../model/net/url.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { RouteTester } from '../../ports/route-tester.ts'
+import { printAddress, type Address } from '../../core/model/net/address.ts'
+import { distinctRoutes, type ServerRoute } from '../../core/model/net/server-route.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { RouteTester } from '../../core/ports/route-tester.ts'
 
 export type ReceiverCheckDependencies = Readonly<{
   /** The routes in use, perhaps with duplicates. */

@@ -4,7 +4,7 @@ import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { SetupSummary } from '../../../protocols/bus/subjects.ts'
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../core/model/labels.ts'
 import type { NodeSetup } from './node-setup.ts'
 
 export const differenceKinds = ['flags', 'jobs'] as const

@@ -5,11 +5,11 @@
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { ShardId } from '../../model/ids.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { ShardId } from '../../core/model/ids.ts'
 import { hiveShardsMax, powerOfTwoAbove } from '../../../protocols/bus/shard-numbers.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 
 export type AutoSplitDependencies = Readonly<{

@@ -8,10 +8,10 @@
 //     sent it.
 //   - while the parent's spooled records are being copied to a child (spool-split.ts).
 import { firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
-import type { ShardId } from '../../model/ids.ts'
+import type { ShardId } from '../../core/model/ids.ts'
 import { modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
+import type { LogAppender } from '../../storage/shards/main/appender.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import type { OnApplied } from '../writing/record-acks.ts'
 

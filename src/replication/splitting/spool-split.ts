@@ -5,15 +5,15 @@
 // applied a later record from the same publisher. For the same reason, it is harmless that a restart copies the records
 // again.
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
-import { messageOf } from '../../base/errors.ts'
-import { isInaccessible } from '../../base/file-errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { Serial } from '../../base/serial.ts'
-import type { ShardId } from '../../model/ids.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { isInaccessible } from '../../core/base/file-errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { Serial } from '../../core/base/serial.ts'
+import type { ShardId } from '../../core/model/ids.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
-import type { HintedRecord } from '../../storage/shared/operations.ts'
+import type { HintedRecord } from '../../storage/shards/shared/operations.ts'
 import type { Spool } from '../spooling/spool.ts'
 
 export type SpoolSplitDependencies = Readonly<{

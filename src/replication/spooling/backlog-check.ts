@@ -4,7 +4,7 @@
 // Rules cannot read the samples if all replicas of a shard that keep up with its log still lack the spooled records.
 // The check polls the nodes over HTTP to find that out, and `confirmOwn` then marks this node as backlogged.
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
-import { every } from '../../ports/clock.ts'
+import { every } from '../../core/ports/clock.ts'
 import { ViewPoller, type ViewPollerDependencies } from '../reading/view-poller.ts'
 import type { Spool } from './spool.ts'
 

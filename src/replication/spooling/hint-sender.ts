@@ -8,19 +8,19 @@
 // node has kept in blocks.
 //
 // On the wire, a request with hints has the kind `early`. Its response lists the shards whose hints were refused.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
-import { operations, type HintedRecord, type RecordId } from '../../storage/shared/operations.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { operations, type HintedRecord, type RecordId } from '../../storage/shards/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { nodesWithFiles, type Membership } from '../../../actors/membership/membership.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { skippedBefore } from '../writing/log-sequences.ts'
 import { backlogRecordsMin, type Spool } from './spool.ts'
 import { pollEveryMs, replyMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 import { missingRecordsRequest } from '../peers/questions.ts'
 
 export type HintSenderDependencies = Readonly<{

@@ -4,8 +4,8 @@
 //
 // The spool numbers its records by offsets of its own. They differ from those of the shared log, which is in NATS.
 import { busyPollMs, replyMs } from '../../../actors/membership/timers.ts'
-import type { Offset } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Offset } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { farBehindRecords } from '../reading/hive-view.ts'
 
 export type SpoolPaceDependencies = Readonly<{

@@ -9,14 +9,14 @@
 //   removed (up to `trimmed`) │ applied (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
 //
 // A record counts as applied once its ack has arrived.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { extendLateWindow, markSpooled } from '../../../protocols/bus/write-batch.ts'
-import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
+import type { HintedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
 import { logAfterMs, recentMs, retryMs } from '../../../actors/membership/timers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { SpoolPace } from './spool-pace.ts'
 
 export type SpoolDependencies = Readonly<{

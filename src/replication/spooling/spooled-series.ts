@@ -8,10 +8,10 @@
 // record announced and released, in a log of their own: ‹data›/promhive/announced/
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import type { Log } from '../../../cluster/ports.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { ShardId } from '../../model/ids.ts'
-import type { Logger } from '../../base/logger.ts'
-import { OpenSeries, type OpenSeriesEntry } from '../../storage/main/open-series.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { ShardId } from '../../core/model/ids.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { OpenSeries, type OpenSeriesEntry } from '../../storage/shards/main/open-series.ts'
 
 export class SpooledSeries {
   readonly #log: Log

@@ -4,7 +4,7 @@ import type { NodeMembership } from '../../../actors/membership/node-membership.
 import { totalLossOf } from '../../../cluster/placement/later-logs.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 import { unavailableShards, underReplicatedShards } from './hive-status.ts'
 import { slowNodes } from './impaired-nodes.ts'
 

@@ -16,7 +16,7 @@ import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { withoutCredentials } from '../../model/net/url.ts'
+import { withoutCredentials } from '../../core/model/net/url.ts'
 import { goneStatus } from '../replicas/data-loss-logger.ts'
 
 /** What other parts of this node add to the status. */

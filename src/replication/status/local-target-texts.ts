@@ -1,7 +1,7 @@
 // Names targets on loopback in warnings, and the command that gives them another machine.
 import type { LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
-import { shellWord } from '../../base/escapes.ts'
-import { quote } from '../../model/labels.ts'
+import { shellWord } from '../../core/base/escapes.ts'
+import { quote } from '../../core/model/labels.ts'
 
 const namedMax = 10
 

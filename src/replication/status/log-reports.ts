@@ -2,8 +2,8 @@
 // NATS does not accept them.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
-import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 

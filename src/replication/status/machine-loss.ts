@@ -3,7 +3,7 @@
 import type { NatsRedundancy } from '../../../cluster/ports.ts'
 import type { ClusterNodeStatus, MachineLoss } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { machineOf } from '../../model/net/url.ts'
+import { machineOf } from '../../core/model/net/url.ts'
 import { lossesWithout, namesOf, type HiveFacts } from './node-losses.ts'
 
 const answers = { yes: 'yes', degraded: 'only in part', no: 'no', unknown: 'cannot tell' } as const

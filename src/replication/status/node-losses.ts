@@ -3,7 +3,7 @@
 import { isNamedAfter, replaces } from '../../../cluster/placement/local-targets.ts'
 import type { ClusterNodeStatus, ClusterStatus, LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import { assignCommand, describeTargets } from './local-target-texts.ts'
 
 type Nodes = readonly ClusterNodeStatus[]

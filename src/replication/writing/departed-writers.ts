@@ -3,13 +3,13 @@
 // record. So once a removed node has been down for six hours, the planner appends an empty record in its name, with a
 // newer epoch, to each shard. Going through the log makes all replicas release the series at the same offset.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
-import { every, type Clock } from '../../ports/clock.ts'
+import { every, type Clock } from '../../core/ports/clock.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Log } from '../../../cluster/ports.ts'
 import { isPlanner, type Membership } from '../../../actors/membership/membership.ts'
 import { abandonedMs } from '../../../actors/membership/timers.ts'
-import { publisherEpochs } from '../../storage/shared/publishers.ts'
-import type { NodeId } from '../../model/ids.ts'
+import { publisherEpochs } from '../../storage/shards/shared/publishers.ts'
+import type { NodeId } from '../../core/model/ids.ts'
 
 export type DepartedWritersDependencies = Readonly<{ membership: Membership; log: Pick<Log, 'append'>; clock: Clock }>
 

@@ -9,22 +9,22 @@
 // The nodes of a displaced hive need not coordinate their sealing. Each record is either still with its writer, or was
 // acked by a replica that had not been fenced yet. Writers and replicas both seal what they have, so no record is left
 // out.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { Random } from '../../ports/random.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Random } from '../../core/ports/random.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import type { Fence } from '../../../actors/membership/member-machine.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { operations } from '../../storage/shared/operations.ts'
-import { publisherEpochs } from '../../storage/shared/publishers.ts'
+import type { LogAppender } from '../../storage/shards/main/appender.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
+import { publisherEpochs } from '../../storage/shards/shared/publishers.ts'
 import { supersede } from './departed-writers.ts'
 import type { HiveLog } from './hive-log.ts'
-import { seal, type SealDependencies } from '../replicas/sealed-blocks.ts'
+import { seal, type SealDependencies } from '../../storage/data-directory/sealed-blocks.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 
 export type FencedExitDependencies = Readonly<{

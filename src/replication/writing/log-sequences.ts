@@ -5,7 +5,7 @@
 //   2n + 1       its spooled copy
 //   fractions    announcements that are repeated just before either of them
 import { isRepeatable } from '../../../protocols/bus/write-batch.ts'
-import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
+import type { HintedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 
 export const logSequenceOf = (appenderSequence: number): number => appenderSequence * 2
 export const appenderSequenceOf = (logSequence: number): number => Math.floor(logSequence / 2)

@@ -5,9 +5,9 @@
 // The node is *sure* of the logs while NATS responds and appends do not fail. All times are monotonic.
 import { partitionedMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { ConfirmedEnds } from '../reading/confirmed-ends.ts'
 
 /** How long a log counts as full after it has rejected a record. */

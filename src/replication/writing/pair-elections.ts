@@ -1,6 +1,6 @@
-// Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because the writes of a pair may arrive
-// at any node. The elector is the live node with the lowest number. A node that cannot reach the elector runs the
-// election itself, so that writes never depend on NATS.
+// Lets one node of a hive run the elections of HA pairs (src/ingest/ha-pairs/election/), because the writes of a pair
+// may arrive at any node. The elector is the live node with the lowest number. A node that cannot reach the elector
+// runs the election itself, so that writes never depend on NATS.
 //
 // An HA pair is two servers that send the same targets. An election decides whose samples are kept for a target.
 // A claim describes what a write request has of one target from one server. The result is a timeline of terms: the
@@ -10,8 +10,8 @@ import type { Bus } from '../../../cluster/ports.ts'
 import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { sendRequest, serve } from '../../../cluster/messaging.ts'
-import { electedTargetsMax, Elections, type Elect } from '../../pairs/election/elections.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { electedTargetsMax, Elections, type Elect } from '../../ingest/ha-pairs/election/elections.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 
 type Hive = Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'> }>

@@ -5,16 +5,16 @@
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
 //   part    length u32 │ CRC-32 of the entries u32 │ entries
 //   entry   length of the bytes u32 │ shard u32 │ offset f64 │ publisher f64 │ sequence f64 │ bytes
-import { ByteWriter } from '../../base/bytes.ts'
-import { crc32 } from '../../base/crc32.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { freeColumn } from '../../base/short-lived-columns.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { makeDurableDirectory, type Disk, type DiskFile } from '../../ports/disk.ts'
+import { ByteWriter } from '../../core/base/bytes.ts'
+import { crc32 } from '../../core/base/crc32.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { freeColumn } from '../../core/base/short-lived-columns.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { makeDurableDirectory, type Disk, type DiskFile } from '../../core/ports/disk.ts'
 import type { LogRecord } from '../../../cluster/ports.ts'
 import { pollEveryMs, writeEveryMs } from '../../../actors/membership/timers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { SyncTimer } from '../disk/sync-timer.ts'
 
 export type ReceivedRecordsDependencies = Readonly<{

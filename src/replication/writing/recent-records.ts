@@ -5,9 +5,9 @@
 // A replica drops a record as a duplicate unless its sequence is above the last sequence from the same publisher. So
 // the lost records must reach the new log before any later record, even one that is ahead of them in the spool. They
 // are *due* until NATS has accepted them.
-import type { Offset } from '../../model/ids.ts'
+import type { Offset } from '../../core/model/ids.ts'
 import { recentMs } from '../../../actors/membership/timers.ts'
-import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
+import type { HintedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 
 /** A record that NATS has accepted, with its offset in the log. */
 export type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs: number }>

@@ -20,10 +20,10 @@
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects, type AckBatch } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { acknowledgerOf, type Membership } from '../../../actors/membership/membership.ts'
-import { publisherEpochs } from '../../storage/shared/publishers.ts'
-import { supersededBy } from '../../storage/shared/refusals.ts'
+import { publisherEpochs } from '../../storage/shards/shared/publishers.ts'
+import { supersededBy } from '../../storage/shards/shared/refusals.ts'
 import type { LogStatus } from './log-status.ts'
 import {
   ackGraceMs,
@@ -32,7 +32,7 @@ import {
   heartbeatDueMs,
   unresponsiveMs,
 } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 
 /**
  * `refusals`: the samples that the replica has rejected; null if none.

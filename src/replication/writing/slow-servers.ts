@@ -19,11 +19,11 @@
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
-import { messageOf } from '../../base/errors.ts'
-import { smallest } from '../../base/extremes.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { ShardId } from '../../model/ids.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { smallest } from '../../core/base/extremes.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { ShardId } from '../../core/model/ids.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
 
 export type SlowServersDependencies = Readonly<{
   log: Pick<SharedLog, 'leaderOf' | 'stepDown' | 'leaveServer'>

@@ -5,14 +5,14 @@
 //
 // A node that is down holds back the log for a while, because its replica will need the records to catch up. After
 // that it is ignored, and if it was the trimming node, the next node in the list takes over.
-import { smallest } from '../../base/extremes.ts'
-import { every, type Clock } from '../../ports/clock.ts'
+import { smallest } from '../../core/base/extremes.ts'
+import { every, type Clock } from '../../core/ports/clock.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
 import { subjects, type NeededOffsets } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { abandonedMs, housekeepingEveryMs, lostMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 import type { TableRow } from '../../../protocols/bus/cluster-table.ts'
 
 export type TrimmingDependencies = Readonly<{

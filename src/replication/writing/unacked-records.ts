@@ -8,8 +8,8 @@
 //
 // Invariant: the records are in the order of their sequences. A replica drops a record that arrives after a later one.
 // Invariant: a record that an ack covers stays only while it is being spooled.
-import type { Offset } from '../../model/ids.ts'
-import type { HintedRecord } from '../../storage/shared/operations.ts'
+import type { Offset } from '../../core/model/ids.ts'
+import type { HintedRecord } from '../../storage/shards/shared/operations.ts'
 import type { SentRecord } from './recent-records.ts'
 import type { InvariantMonitor } from '../../../actors/membership/invariant-monitor.ts'
 

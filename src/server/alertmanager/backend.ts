@@ -1,5 +1,5 @@
-import type { AlertmanagerBackend } from '../../api/alertmanager/backend.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { AlertmanagerBackend } from '../../web/api/alertmanager/backend.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 
 /** Connects the API to an Alertmanager. @param reload reads the configuration file again. */

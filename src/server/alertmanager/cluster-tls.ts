@@ -1,12 +1,12 @@
 // Reads the file of --cluster.tls-config, for connections between peers. Certificates are read again for each
 // connection.
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
-import { clientAuthOf, clientProblem, secureContext } from '../../api/edge/web-security.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
+import { clientAuthOf, clientProblem, secureContext } from '../../web/api/edge/web-security.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { parseClusterTls } from '../../config/alertmanager/cluster-tls.ts'
-import { printProblem } from '../../schema/problem.ts'
-import type { TlsServing } from '../../ports/sockets.ts'
+import { printProblem } from '../../core/schema/problem.ts'
+import type { TlsServing } from '../../core/ports/sockets.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 
 /** @throws PromhiveError CONFIG_INVALID with the problems of the file */

@@ -1,19 +1,19 @@
 // Loads the configuration file of an Alertmanager and its template files. Loading throws CONFIG_INVALID if these are
 // invalid.
-import { openTemplates, type Templates } from '../../alerting/templates/templates.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
-import type { TimeZone } from '../../base/time-zone.ts'
+import { openTemplates, type Templates } from '../../alerting/alertmanager/templates/templates.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import type { TimeZone } from '../../core/base/time-zone.ts'
 import {
   loadAlertmanagerConfig,
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
 import type { ConfigFiles, ConfigSource } from '../../config/config-files.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { nodeClock } from '../../ports/node/clock.ts'
-import { printProblem } from '../../schema/problem.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { nodeClock } from '../../core/ports/node/clock.ts'
+import { printProblem } from '../../core/schema/problem.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 
 export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {

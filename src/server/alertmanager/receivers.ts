@@ -1,16 +1,16 @@
 // Opens the receivers to which the routes of a configuration lead, with their templates.
-import { confinedPorts } from '../../alerting/receivers/confined-ports.ts'
-import { Destinations } from '../../alerting/receivers/destinations.ts'
-import { openReceivers } from '../../alerting/receivers/open.ts'
-import type { ReceiverDependencies } from '../../alerting/receivers/dependencies.ts'
-import type { TimeZone } from '../../base/time-zone.ts'
+import { confinedPorts } from '../../alerting/alertmanager/receivers/confined-ports.ts'
+import { Destinations } from '../../alerting/alertmanager/receivers/destinations.ts'
+import { openReceivers } from '../../alerting/alertmanager/receivers/open.ts'
+import type { ReceiverDependencies } from '../../alerting/alertmanager/receivers/dependencies.ts'
+import type { TimeZone } from '../../core/base/time-zone.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
-import { labelsFromObject } from '../../model/labels.ts'
+import { labelsFromObject } from '../../core/model/labels.ts'
 import type { OpenedReceivers } from '../../../actors/alertmanager/alertmanager.ts'
 import { SkippedDirectories } from '../skipped-directories.ts'
 import { loadTemplates, type LoadedTemplates } from './config-file.ts'
-import type { Receiver } from '../../alerting/notification.ts'
+import type { Receiver } from '../../alerting/alertmanager/notification.ts'
 
 export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
   Readonly<{

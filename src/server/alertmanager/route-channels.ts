@@ -2,9 +2,9 @@
 import type { ControlPlane } from '../../../actors/runtime/control.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import type { RouteStatus } from '../../../protocols/bus/status.ts'
-import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
-import type { Route } from '../../alerting/routing/route.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { AlertGroup } from '../../alerting/alertmanager/routing/alert-group.ts'
+import type { Route } from '../../alerting/alertmanager/routing/route.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 
 /** @param alertmanager null if the node has none. @param node its name in the hive. */

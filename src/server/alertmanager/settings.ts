@@ -1,9 +1,9 @@
 // Settings of an Alertmanager that follow from its command line.
 import { hostname } from 'node:os'
-import { PromhiveError } from '../../base/errors.ts'
-import { redactUrl } from '../../model/net/url.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
 import type { AlertmanagerFeature, AlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
-import { parseHttpUrl } from '../../ports/http-url.ts'
+import { parseHttpUrl } from '../../core/ports/http-url.ts'
 import type { AlertmanagerOptions } from '../../../actors/alertmanager/alertmanager.ts'
 
 export type AlertmanagerSettings = Readonly<{

@@ -1,7 +1,7 @@
 // Connects the API of a hive to this node's membership, and to the status in src/replication/status/.
 import { findNode } from '../../../protocols/http/node-states.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { ClusterBackend } from '../../web/api/prometheus/cluster-routes.ts'
 import type { ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import { natsServerText, troubledNatsServers } from '../../../protocols/http/cluster-responses.ts'
 import { stopCheck, type StopFacts } from '../../replication/maintenance/stop-obstacles.ts'

@@ -4,23 +4,23 @@
 // A node that brings samples into an existing hive first seals them: it writes them all as blocks that the hive can
 // import. `startOver` then resets the data directory to these blocks, and does nothing if it is not sealed.
 // A node that founds a hive keeps its shards. Only with --cluster.init can --cluster.shards change their number
-// (src/data-directory/founder-shards.ts).
+// (src/storage/data-directory/founder-shards.ts).
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
-import { matchingSamples } from '../../history/service/kept-samples.ts'
-import { seal, startOver } from '../../replication/replicas/sealed-blocks.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import { matchingSamples } from '../../storage/bucket/service/kept-samples.ts'
+import { seal, startOver } from '../../storage/data-directory/sealed-blocks.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
-import { blockNames } from '../../tsdb/block/directory.ts'
-import { prepareResharding } from '../../data-directory/founder-shards.ts'
-import { shardsOf } from '../../data-directory/layout.ts'
+import { blockNames } from '../../storage/tsdb/block/directory.ts'
+import { prepareResharding } from '../../storage/data-directory/founder-shards.ts'
+import { shardsOf } from '../../storage/data-directory/layout.ts'
 import type { Storage } from '../storage/storage.ts'
 import type { JoinDependencies } from './join.ts'
 import type { ManagedNode } from './managed/managed-node.ts'
 import { sendRest } from './send-rest.ts'
-import { originOf } from '../../data-directory/origin.ts'
-import { readOrigin } from '../../storage/shared/origin-file.ts'
+import { originOf } from '../../storage/data-directory/origin.ts'
+import { readOrigin } from '../../storage/shards/shared/origin-file.ts'
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import type * as missedDeletionsModule from './missed-deletions.ts'
 

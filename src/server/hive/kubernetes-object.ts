@@ -1,11 +1,11 @@
 // Reads one object from the API server of Kubernetes, for a node that runs in a pod.
-import { utf8Text } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { kubernetesAccess } from '../../discovery/kubernetes/access.ts'
-import { defaultHttpClientOptions } from '../../model/http-options.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { Http } from '../../ports/http.ts'
+import { utf8Text } from '../../core/base/bytes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { kubernetesAccess } from '../../ingest/discovery/kubernetes/access.ts'
+import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Http } from '../../core/ports/http.ts'
 
 export type PodDependencies = Readonly<{
   disk: Disk

@@ -5,13 +5,13 @@
 //   received/    records that this node's replicas have received from NATS
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
-import type { ShardId } from '../../model/ids.ts'
+import type { ShardId } from '../../core/model/ids.ts'
 import { HiveLog } from '../../replication/writing/hive-log.ts'
 import type { LogStatus } from '../../replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../replication/writing/received-records.ts'
 import type { SpoolDependencies } from '../../replication/spooling/spool.ts'
 import { SpooledSeries } from '../../replication/spooling/spooled-series.ts'
-import { newestSnapshotOffset } from '../../storage/shared/shard-files.ts'
+import { newestSnapshotOffset } from '../../storage/shards/shared/shard-files.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
 import { isAlone } from '../../replication/replicas/stored-replicas.ts'
 

@@ -9,12 +9,12 @@ import {
   peerSecretHeader,
   type PeerRequest,
 } from '../../../protocols/bus/peer-message.ts'
-import { readBody } from '../../api/edge/read-body.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { Cancel, type Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { readBody } from '../../web/api/edge/read-body.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { Cancel, type Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
-import { RequestMemory } from '../../api/edge/request-memory.ts'
+import { RequestMemory } from '../../web/api/edge/request-memory.ts'
 
 const requestBytesMax = 64 << 20
 

@@ -1,7 +1,7 @@
 // Finds the zone of a node that runs in a pod. Recent versions of Kubernetes copy the zone's label to the pod;
 // otherwise it is read from the pod's machine. The chart passes the pod's label and the machine's name in environment
 // variables, because an older image would refuse an unknown flag.
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import { readObject, type PodDependencies } from './kubernetes-object.ts'
 
 /** Returns '' if there is no zone, and null if the request to Kubernetes fails. */

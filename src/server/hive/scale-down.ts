@@ -1,6 +1,6 @@
 // Determines whether a pod of a StatefulSet ends for good, which its signal does not tell: a pod whose number is not
 // below `spec.replicas` was removed by scaling down. Then its node transfers all its data to others before it ends.
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import { readObject, type PodDependencies } from './kubernetes-object.ts'
 
 /**

@@ -1,10 +1,10 @@
 // Connects the checks of src/replication/setup/ to the settings and the Alertmanager of this server.
 // They warn if the nodes of a hive are set up differently, for example if only some can connect to a receiver.
-import { decodeText } from '../../base/text-file.ts'
-import { routeOfUrl } from '../../model/net/server-route.ts'
-import { isLoopbackUrl } from '../../model/net/url.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { RouteTester } from '../../ports/route-tester.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { routeOfUrl } from '../../core/model/net/server-route.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { RouteTester } from '../../core/ports/route-tester.ts'
 import { ReceiverCheck } from '../../replication/setup/receiver-check.ts'
 import { SetupWarnings, type SetupDependencies } from '../../replication/setup/setup-warnings.ts'
 import type { EmbeddedAlertmanager } from '../alertmanager/embedded.ts'

@@ -1,5 +1,5 @@
-import type { ApiOptions } from '../../api/prometheus/options.ts'
-import type { Random } from '../../ports/random.ts'
+import type { ApiOptions } from '../../web/api/prometheus/options.ts'
+import type { Random } from '../../core/ports/random.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
 import { requestLimits } from '../request-limits.ts'

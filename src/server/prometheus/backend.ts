@@ -1,20 +1,20 @@
-// Answers the requests of the HTTP API (src/api/prometheus/backend.ts). Each request goes to the actor that owns the
-// data. Methods that need the storage are called only when it is ready; src/api sees to that.
-import { PromhiveError } from '../../base/errors.ts'
-import { onFirstUse } from '../../base/first-use.ts'
-import { labelLookups } from '../../api/prometheus/dashboards/label-lookups.ts'
-import type { ApiBackend } from '../../api/prometheus/backend.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { Random } from '../../ports/random.ts'
+// Answers the requests of the HTTP API (src/web/api/prometheus/backend.ts). Each request goes to the actor that owns
+// the data. Methods that need the storage are called only when it is ready; src/web/api sees to that.
+import { PromhiveError } from '../../core/base/errors.ts'
+import { onFirstUse } from '../../core/base/first-use.ts'
+import { labelLookups } from '../../web/api/prometheus/dashboards/label-lookups.ts'
+import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Random } from '../../core/ports/random.ts'
 import { withoutExternalLabels } from '../../promql/external-labels.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { queryLanguage } from './language.ts'
 import { userAssets, webApplication } from '../assets.ts'
-import type { DashboardFiles } from '../../dashboards/library.ts'
+import type { DashboardFiles } from '../../web/dashboards/library.ts'
 import { dashboards, type DashboardDependencies } from './dashboards.ts'
 import { consoles } from './pages.ts'
-import { largest } from '../../base/extremes.ts'
-import type { CardinalityBackend } from '../../api/prometheus/usage/cardinality-routes.ts'
+import { largest } from '../../core/base/extremes.ts'
+import type { CardinalityBackend } from '../../web/api/prometheus/usage/cardinality-routes.ts'
 import { metricUse, seriesGrowth, type MetricUseDependencies } from './cardinality-backend.ts'
 import type { BacktestDependencies } from './backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
@@ -22,7 +22,7 @@ import { diagnoseQuery } from './diagnosis-backend.ts'
 import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
-import { rulerBackend, type RulerDependencies } from '../../ruler/ruler.ts'
+import { rulerBackend, type RulerDependencies } from '../saved-rules/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */
 export type BackendDependencies = ReadDependencies &

@@ -1,27 +1,27 @@
 // Counts the series of all heads by metric and label, for /api/v1/status/tsdb and the cardinality page.
-import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { operations, type SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { Grown, GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
-import type { CardinalityQuery } from '../../api/prometheus/usage/cardinality-routes.ts'
-import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
-import type { QueryLanguage } from '../../api/prometheus/query-routes.ts'
-import type { TsdbStatus } from '../../api/prometheus/status-routes.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { largest } from '../../base/extremes.ts'
-import { metricNameLabel } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatcher } from '../../model/matching.ts'
+import type { CardinalityQuery } from '../../web/api/prometheus/usage/cardinality-routes.ts'
+import { maxTimeMs, minTimeMs } from '../../web/api/prometheus/parameters.ts'
+import type { QueryLanguage } from '../../web/api/prometheus/query-routes.ts'
+import type { TsdbStatus } from '../../web/api/prometheus/status-routes.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { largest } from '../../core/base/extremes.ts'
+import { metricNameLabel } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatcher } from '../../core/model/matching.ts'
 import {
   cardinalityOfAll,
   type Cardinality,
   type CardinalityRequest,
   type CardinalityScope,
   type HeadCardinality,
-} from '../../tsdb/head/cardinality.ts'
-import { reservationOf } from '../../base/query-memory/reservation.ts'
-import { namesMetrics } from '../../storage/worker/queried-metrics.ts'
-import { Read, type Queryable } from '../../query/queryable.ts'
-import { withScope } from '../../query/scoped-queryable.ts'
+} from '../../storage/tsdb/head/cardinality.ts'
+import { reservationOf } from '../../core/base/query-memory/reservation.ts'
+import { namesMetrics } from '../../storage/shards/worker/queried-metrics.ts'
+import { Read, type Queryable } from '../../storage/query/queryable.ts'
+import { withScope } from '../../storage/query/scoped-queryable.ts'
 
 export async function tsdbStatus(
   all: Queryable,

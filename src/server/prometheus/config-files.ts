@@ -5,12 +5,12 @@ import { globSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, normalize, resolve, sep } from 'node:path'
 import type { ConfigSource } from '../../config/config-files.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
-import { limits } from '../../base/limits.ts'
-import { messageOf } from '../../base/errors.ts'
-import { errnoOf, isAbsent, isDenied } from '../../base/file-errors.ts'
-import { glob } from '../../discovery/glob.ts'
-import { isForeignFile } from '../../ports/foreign-files.ts'
-import { nodeDisk } from '../../ports/node/disk.ts'
+import { limits } from '../../core/base/limits.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { errnoOf, isAbsent, isDenied } from '../../core/base/file-errors.ts'
+import { glob } from '../../ingest/discovery/glob.ts'
+import { isForeignFile } from '../../core/ports/foreign-files.ts'
+import { nodeDisk } from '../../core/ports/node/disk.ts'
 
 type OnError = (path: string, thrown: unknown) => void
 

@@ -1,15 +1,15 @@
 // Answers the API's requests about targets and rules, by asking the actors that own them.
 import { parse, stringify } from 'yaml'
-import { PromhiveError } from '../../base/errors.ts'
-import { DumpMap, printYaml } from '../../schema/dump.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { DumpMap, printYaml } from '../../core/schema/dump.ts'
 import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
-import type { ApiBackend } from '../../api/prometheus/backend.ts'
-import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
+import type { TargetsBackend } from '../../web/api/prometheus/target-routes.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { channels, type Channel, type Pause, type RuleGroupAddress } from '../../../protocols/bus/control.ts'
 import type { Loaded } from './configuration.ts'
-import { countTargets, countTargetsOnce, selectTargets } from '../../api/prometheus/target-selection.ts'
-import type { RuleGroup } from '../../rules/options.ts'
+import { countTargets, countTargetsOnce, selectTargets } from '../../web/api/prometheus/target-selection.ts'
+import type { RuleGroup } from '../../alerting/rules/options.ts'
 
 export type ControlDependencies = Readonly<{
   clock: Clock

@@ -2,16 +2,16 @@
 //
 // Shared dashboards, whose tenant is '', are files in the data directory or in --web.dashboards. The dashboards of
 // tenants are in a document store.
-import type { DashboardEditing } from '../../api/prometheus/dashboards/edit-routes.ts'
-import { dashboardOf } from '../../dashboards/dashboard.ts'
-import { dashboardIn, edited } from '../../dashboards/editing/edits.ts'
-import { textOf } from '../../dashboards/json.ts'
-import type { DashboardFiles, DashboardLibrary } from '../../dashboards/library.ts'
-import { DocumentFolder, type FolderDependencies } from '../../documents/folder.ts'
-import { versionOf } from '../../documents/history.ts'
-import { checkUid, DashboardStore, refusal } from '../../dashboards/store.ts'
+import type { DashboardEditing } from '../../web/api/prometheus/dashboards/edit-routes.ts'
+import { dashboardOf } from '../../web/dashboards/dashboard.ts'
+import { dashboardIn, edited } from '../../web/dashboards/editing/edits.ts'
+import { textOf } from '../../web/dashboards/json.ts'
+import type { DashboardFiles, DashboardLibrary } from '../../web/dashboards/library.ts'
+import { DocumentFolder, type FolderDependencies } from '../../config/saved/folder.ts'
+import { versionOf } from '../../config/saved/history.ts'
+import { checkUid, DashboardStore, refusal } from '../../web/dashboards/store.ts'
 import type { SavedDocuments } from './saved-documents.ts'
-import { documentKeyOf } from '../../dashboards/tenant-files.ts'
+import { documentKeyOf } from '../../web/dashboards/tenant-files.ts'
 import { tenantUid } from '../../../protocols/http/dashboards.ts'
 import type { DashboardChange } from '../../../protocols/http/dashboard-edits.ts'
 

@@ -1,20 +1,20 @@
 // The dashboards of this node. Their code is loaded with the first request for them.
 import { resolve } from 'node:path'
-import type { DashboardEditing } from '../../api/prometheus/dashboards/edit-routes.ts'
-import type { DashboardsBackend, DashboardSource } from '../../api/prometheus/dashboards/read-routes.ts'
-import type { Logger } from '../../base/logger.ts'
-import { onFirstUse } from '../../base/first-use.ts'
-import { printDuration } from '../../model/duration.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { DashboardFiles, DashboardLibrary } from '../../dashboards/library.ts'
+import type { DashboardEditing } from '../../web/api/prometheus/dashboards/edit-routes.ts'
+import type { DashboardsBackend, DashboardSource } from '../../web/api/prometheus/dashboards/read-routes.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { onFirstUse } from '../../core/base/first-use.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { DashboardFiles, DashboardLibrary } from '../../web/dashboards/library.ts'
 import { dashboardFiles, savedDirectory, savedFiles } from '../dashboard-files.ts'
 import { jobSources } from './job-sources.ts'
-import { versionOf } from '../../documents/history.ts'
+import { versionOf } from '../../config/saved/history.ts'
 import type { SavedDocuments } from './saved-documents.ts'
-import { documentKeyOf, tenantFiles } from '../../dashboards/tenant-files.ts'
+import { documentKeyOf, tenantFiles } from '../../web/dashboards/tenant-files.ts'
 import { splitTenantUid } from '../../../protocols/http/dashboards.ts'
-import type { Scope } from '../../model/scope.ts'
+import type { Scope } from '../../core/model/scope.ts'
 
 export type DashboardDependencies = DashboardSource &
   Readonly<{
@@ -45,8 +45,8 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
   const jobsOf = jobSources(clock)
   const library = onFirstUse(async () => {
     const [{ DashboardLibrary: Library }, { ownDashboards }] = await Promise.all([
-      import('../../dashboards/library.ts'),
-      import('../../dashboards/own/all.ts'),
+      import('../../web/dashboards/library.ts'),
+      import('../../web/dashboards/own/all.ts'),
     ])
     const made = new Library(
       [tenantFiles(documents.store('dashboards')), saved.files, files, maps()].filter((one) => one !== null),
@@ -87,7 +87,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
       async list(metrics) {
         const known = await library()
         if (metrics.length === 0) return known.list(new Set(), exists, viewer)
-        const { relatedMetrics } = await import('../../dashboards/expression-metrics.ts')
+        const { relatedMetrics } = await import('../../web/dashboards/expression-metrics.ts')
         const rules = (await source.ruleGroups()).flatMap((group) =>
           group.rules.filter(({ kind }) => kind === 'recording'),
         )

@@ -4,7 +4,7 @@
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
 
 /** Most live series are sent within this time. The others are only opened again. */
 const waitMs = 20_000

@@ -1,17 +1,17 @@
 // Explains why a query has an empty result, by giving `EmptyResult` access to the storage. The queries that this takes
 // have the limits and the tenant's scope of the client.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
-import type { DiagnosisRequest } from '../../api/prometheus/rules/diagnosis-route.ts'
-import { decodeSeries } from '../../backtest/source.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { releasePages } from '../../base/memory/shared-pages.ts'
+import type { DiagnosisRequest } from '../../web/api/prometheus/rules/diagnosis-route.ts'
+import { decodeSeries } from '../../analysis/backtest/source.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { releasePages } from '../../core/base/memory/shared-pages.ts'
 import { withoutExternalLabels } from '../../promql/external-labels.ts'
-import { EmptyResult } from '../../query/empty-result.ts'
-import { withScope } from '../../query/scoped-queryable.ts'
-import { selectorReads } from '../../query/selector-reads.ts'
-import { shardsQueryable } from '../../query/shards-queryable.ts'
-import { readExpression } from '../../rules/expression.ts'
-import { StoredSeries } from '../../rules/selectors/stored-series.ts'
+import { EmptyResult } from '../../storage/query/empty-result.ts'
+import { withScope } from '../../storage/query/scoped-queryable.ts'
+import { selectorReads } from '../../storage/query/selector-reads.ts'
+import { shardsQueryable } from '../../storage/query/shards-queryable.ts'
+import { readExpression } from '../../alerting/rules/expression.ts'
+import { StoredSeries } from '../../alerting/rules/selectors/stored-series.ts'
 import { readBackends, type ReadDependencies } from './read-backend.ts'
 
 const defaults = { timeoutMs: null, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const

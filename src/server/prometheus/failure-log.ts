@@ -1,8 +1,8 @@
 // scrape_failure_log_file: lines of JSON, as Prometheus' logger writes them.
-import { alertTimeText } from '../../notifier/payload.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { OpenLineFile } from '../../ports/line-file.ts'
-import type { FailureLog } from '../../scrape/dependencies.ts'
+import { alertTimeText } from '../../alerting/notifier/payload.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { OpenLineFile } from '../../core/ports/line-file.ts'
+import type { FailureLog } from '../../ingest/scrape/dependencies.ts'
 
 /** Opens such files. Lines that cannot be written are counted in the program's own log. */
 export function failureLogs(open: OpenLineFile, logger: Logger): (path: string) => FailureLog & { close(): void } {

@@ -1,7 +1,7 @@
 // The content of /api/v1/features, except for features that the HTTP edge knows itself.
-import { discoveryKinds } from '../../discovery/open.ts'
+import { discoveryKinds } from '../../ingest/discovery/open.ts'
 import { promqlFeatureFlags } from '../../promql/features.ts'
-import { prometheusFunctions } from '../../template/functions.ts'
+import { prometheusFunctions } from '../../alerting/template/functions.ts'
 import type { Settings } from './settings.ts'
 
 export function featureList({ features, flags, promql }: Settings): Record<string, Record<string, boolean>> {

@@ -1,11 +1,11 @@
 // Finds the jobs, metrics and labels from which the dashboards of jobs are generated.
-import type { DashboardSource } from '../../api/prometheus/dashboards/read-routes.ts'
-import type { Jobs } from '../../dashboards/library.ts'
-import { statusValuesMax, type LabelValues } from '../../dashboards/own/job-metrics.ts'
-import { labelValue, metricNameLabel } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import type { Scope } from '../../model/scope.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { DashboardSource } from '../../web/api/prometheus/dashboards/read-routes.ts'
+import type { Jobs } from '../../web/dashboards/library.ts'
+import { statusValuesMax, type LabelValues } from '../../web/dashboards/own/job-metrics.ts'
+import { labelValue, metricNameLabel } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import type { Scope } from '../../core/model/scope.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 
 /** An open page requests its dashboard every few seconds, and each metric takes several lookups. */
 const cacheMs = 60_000

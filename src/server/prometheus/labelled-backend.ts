@@ -1,13 +1,13 @@
 // Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask
 // Thanos' querier for `cluster="eu"` go on as they are. Rules, federation and remote read see what is stored, as in
 // Prometheus.
-import type { BucketParameters } from '../../api/prometheus/parameters.ts'
-import type { QueryBackend, QueryOptions } from '../../api/prometheus/query-routes.ts'
-import { labelPairs, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import type { BucketParameters } from '../../web/api/prometheus/parameters.ts'
+import type { QueryBackend, QueryOptions } from '../../web/api/prometheus/query-routes.ts'
+import { labelPairs, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import { withDefaults, withoutExternalLabels } from '../../promql/external-labels.ts'
-import type { QueryInput } from '../../query/query-service.ts'
-import type { ListSelection, Queryable } from '../../query/queryable.ts'
+import type { QueryInput } from '../../storage/query/query-service.ts'
+import type { ListSelection, Queryable } from '../../storage/query/queryable.ts'
 
 /** `labels`: the external labels now; a reload may change them. */
 export type ExternalLabels = Readonly<{ labels: () => Labels; replicaLabels: readonly string[] }>

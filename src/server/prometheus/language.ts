@@ -1,12 +1,12 @@
 // Parses PromQL for the HTTP API.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
 import { exprToJson } from '../../promql/ast-json.ts'
 import { selectorsOf } from '../../promql/parse/edit.ts'
 import { parseExpr, parseMetricSelector, printProblem } from '../../promql/parse/parse.ts'
 import { prettyExpr } from '../../promql/pretty.ts'
-import type { QueryLanguage } from '../../api/prometheus/query-routes.ts'
-import { queryParts } from '../../query/query-parts.ts'
+import type { QueryLanguage } from '../../web/api/prometheus/query-routes.ts'
+import { queryParts } from '../../storage/query/query-parts.ts'
 
 export function queryLanguage(features: PromqlFeatures): QueryLanguage {
   const parse = (query: string): Expr => parsed(query, features)

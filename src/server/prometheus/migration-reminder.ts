@@ -1,9 +1,9 @@
 // Reminds of `promhive migrate --finish`, on all pages and in the log.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import type { Notifications } from '../../api/prometheus/notifications.ts'
-import type { Logger } from '../../base/logger.ts'
-import { isFinishDue, migrationSourceFile } from '../../data-directory/migration-source.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Notifications } from '../../web/api/prometheus/notifications.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { isFinishDue, migrationSourceFile } from '../../storage/data-directory/migration-source.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 
 const reminder =
   "The disk is filling up, and Prometheus' data from before the migration is still on it. " +

@@ -2,9 +2,9 @@
 import type { MonitorStatus, MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import type { DroppedTarget, RelabelStep } from '../../../protocols/bus/status.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
-import type { KubernetesRole } from '../../discovery/kubernetes/section.ts'
-import { labelPairs, type Labels } from '../../model/labels.ts'
-import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
+import type { KubernetesRole } from '../../ingest/discovery/kubernetes/section.ts'
+import { labelPairs, type Labels } from '../../core/model/labels.ts'
+import type { TargetsBackend } from '../../web/api/prometheus/target-routes.ts'
 
 type Source = Pick<TargetsBackend, 'counts' | 'dropped' | 'droppedCounts' | 'discoveryTroubles' | 'relabelSteps'>
 

@@ -1,7 +1,7 @@
 // Metrics of the process, with the names that Prometheus' dashboards use, and of the Node runtime.
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import v8 from 'node:v8'
-import { singleMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily, type MetricKind } from '../../core/base/metrics.ts'
 import {
   memoryUsage,
   networkBytes,
@@ -9,7 +9,7 @@ import {
   openFilesMax,
   virtualBytes,
   virtualBytesMax,
-} from '../../ports/node/process-facts.ts'
+} from '../../core/ports/node/process-facts.ts'
 
 export type BuildNames = Readonly<{ version: string; revision: string; branch: string }>
 

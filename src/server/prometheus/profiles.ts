@@ -2,9 +2,9 @@
 // A goroutine stands for an actor, a query, or anything else that waits. Profiles of blocking are empty, because there
 // are no locks.
 import { posix } from 'node:path'
-import type { ProfilesBackend } from '../../api/edge/profiles.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { cpuSampleUs, heapSampleBytes, type Profiler, type ThreadProfile } from '../../ports/profiler.ts'
+import type { ProfilesBackend } from '../../web/api/edge/profiles.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { cpuSampleUs, heapSampleBytes, type Profiler, type ThreadProfile } from '../../core/ports/profiler.ts'
 import type { ActorStatusLine } from '../../../actors/runtime/runtime.ts'
 import type { Frame, PprofProfile, ProfileSample, ValueType } from '../../../protocols/pprof/profile.ts'
 

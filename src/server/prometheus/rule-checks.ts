@@ -2,7 +2,7 @@
 import type { RuleChecks } from '../../config/rule-files.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
-import { isPlain, parseAlertTemplate } from '../../template/alert-template.ts'
+import { isPlain, parseAlertTemplate } from '../../alerting/template/alert-template.ts'
 
 /** The checks that loadRuleFiles needs. */
 export function ruleChecks(features: PromqlFeatures): Pick<RuleChecks, 'checkExpr' | 'checkTemplate'> {

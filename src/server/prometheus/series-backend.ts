@@ -1,17 +1,22 @@
 // Answers requests for series, labels and exemplars: sorts and limits what the sources return.
-import type { Cancellation } from '../../base/cancel.ts'
-import { takeSlices, type SliceClock } from '../../base/slices.ts'
-import { sortSteps, type Steps } from '../../base/steps.ts'
-import { compareLabels, compareText } from '../../model/labels.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { JsonBytes } from '../../model/json-bytes.ts'
-import { type Found, type QueryBackend, type Scoped, type SeriesExemplars } from '../../api/prometheus/query-routes.ts'
-import { type LatestSamples, type SeriesBackend, type SeriesQuery } from '../../api/prometheus/series-routes.ts'
-import { writeLabelSets } from '../../storage/shared/label-sets-json.ts'
-import type { LatestResponse } from '../../storage/shared/operations.ts'
-import { reservationOf } from '../../base/query-memory/reservation.ts'
-import { Read, type Queryable } from '../../query/queryable.ts'
-import { withScope } from '../../query/scoped-queryable.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { takeSlices, type SliceClock } from '../../core/base/slices.ts'
+import { sortSteps, type Steps } from '../../core/base/steps.ts'
+import { compareLabels, compareText } from '../../core/model/labels.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { JsonBytes } from '../../core/model/json-bytes.ts'
+import {
+  type Found,
+  type QueryBackend,
+  type Scoped,
+  type SeriesExemplars,
+} from '../../web/api/prometheus/query-routes.ts'
+import { type LatestSamples, type SeriesBackend, type SeriesQuery } from '../../web/api/prometheus/series-routes.ts'
+import { writeLabelSets } from '../../storage/shards/shared/label-sets-json.ts'
+import type { LatestResponse } from '../../storage/shards/shared/operations.ts'
+import { reservationOf } from '../../core/base/query-memory/reservation.ts'
+import { Read, type Queryable } from '../../storage/query/queryable.ts'
+import { withScope } from '../../storage/query/scoped-queryable.ts'
 
 export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<SeriesBackend, 'reserving'> {
   const inSlices = async <T>(steps: Steps<T>): Promise<T> => (await takeSlices(steps, clock))!.value

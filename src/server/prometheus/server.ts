@@ -9,19 +9,19 @@
 // dashboards, rule groups and routes that users save through the API. The history is the samples in a bucket.
 import { hostname } from 'node:os'
 import { commandLineForApi } from '../../config/serve-flags.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { budgetMetrics } from '../../base/memory/memory-budget.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { budgetMetrics } from '../../core/base/memory/memory-budget.ts'
 import { listenerMetrics } from '../connection-metrics.ts'
-import { limitThreadCaches } from '../../base/memory/thread-caches.ts'
-import { startApi, type PrometheusApi } from '../../api/prometheus/prometheus-api.ts'
+import { limitThreadCaches } from '../../core/base/memory/thread-caches.ts'
+import { startApi, type PrometheusApi } from '../../web/api/prometheus/prometheus-api.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { showStorageProblems } from '../storage/storage-notices.ts'
-import { notices } from '../../api/prometheus/notifications.ts'
-import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
-import { refusedRetryMs } from '../../model/appender.ts'
-import { nodeRouteTester } from '../../ports/node/http/route-tester.ts'
-import { LoopWatch } from '../../ports/node/loop-watch.ts'
+import { notices } from '../../web/api/prometheus/notifications.ts'
+import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
+import { refusedRetryMs } from '../../core/model/appender.ts'
+import { nodeRouteTester } from '../../core/ports/node/http/route-tester.ts'
+import { LoopWatch } from '../../core/ports/node/loop-watch.ts'
 import { actorSubjects } from '../hive/actor-subjects.ts'
 import type { Admin } from './admin.ts'
 import { apiBackend, type BackendDependencies } from './backend.ts'
@@ -35,10 +35,10 @@ import { migrationReminder } from './migration-reminder.ts'
 import { processMetrics } from './process-metrics.ts'
 import { profilesBackend } from './profiles.ts'
 import type { Roles } from './roles.ts'
-import type { DashboardMaps } from '../../monitors/dashboard-maps.ts'
+import type { DashboardMaps } from '../../config/operator/dashboard-maps.ts'
 import type { Settings } from './settings.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
-import type { OtlpReceiver } from '../../write-receiver/otlp.ts'
+import type { OtlpReceiver } from '../../ingest/receiver/otlp.ts'
 import type { requestEveryone } from '../../replication/peers/request-everyone.ts'
 import type { HiveNode } from '../hive/open.ts'
 import type { SetupWarnings } from '../../replication/setup/setup-warnings.ts'
@@ -48,8 +48,8 @@ import { storageSettings } from '../storage/node-storage.ts'
 import type { Storage } from '../storage/storage.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { channels } from '../../../protocols/bus/control.ts'
-import { incidentRoutes } from '../../api/prometheus/rules/incident-routes.ts'
-import type { Route } from '../../api/edge/routes.ts'
+import { incidentRoutes } from '../../web/api/prometheus/rules/incident-routes.ts'
+import type { Route } from '../../web/api/edge/routes.ts'
 import { PeriodicTasks } from './startup/periodic-tasks.ts'
 import { createSharedParts, type ServerDependencies, type SharedParts } from './startup/shared-parts.ts'
 import {
@@ -440,7 +440,7 @@ export class Server {
   }
 
   async #followDashboards(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
-    const { DashboardMaps: Maps } = await import('../../monitors/dashboard-maps.ts')
+    const { DashboardMaps: Maps } = await import('../../config/operator/dashboard-maps.ts')
     const { flags } = this.#settings
     const options = {
       selector: flags['kubernetes.dashboards'],

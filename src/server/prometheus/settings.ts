@@ -1,11 +1,11 @@
 // Settings that follow from the command line, for several parts of the server.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { PromhiveError } from '../../base/errors.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import { pathExists } from '../../ports/node/exists.ts'
-import { divideWithNats, memoryBudget, type MemoryBudget } from '../../base/memory/memory-budget.ts'
-import { decodeText } from '../../base/text-file.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { pathExists } from '../../core/ports/node/exists.ts'
+import { divideWithNats, memoryBudget, type MemoryBudget } from '../../core/base/memory/memory-budget.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
 import { kubernetesFlagTable } from '../../config/kubernetes-flags.ts'
 import type { FeatureName } from '../../config/features.ts'
@@ -13,10 +13,10 @@ import type { ParsedServeFlags, ServeFlagName, ServeFlags } from '../../config/s
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { promqlFeatures } from '../../promql/features.ts'
 import { parseWebConfig } from '../../config/web-config.ts'
-import { parseHttpUrl } from '../../ports/http-url.ts'
+import { parseHttpUrl } from '../../core/ports/http-url.ts'
 import { absoluteExternalUrl } from '../external-url.ts'
-import type { LogLevel } from '../../ports/node/logger.ts'
-import { memoryLimit } from '../../ports/node/memory-limit.ts'
+import type { LogLevel } from '../../core/ports/node/logger.ts'
+import { memoryLimit } from '../../core/ports/node/memory-limit.ts'
 
 type Given = Extract<ParsedServeFlags, { kind: 'flags' }>
 

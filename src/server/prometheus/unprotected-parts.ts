@@ -3,11 +3,11 @@
 // see the data of another.
 import { isDeepStrictEqual } from 'node:util'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import type { EdgeClock } from '../../api/edge/routes.ts'
-import type { WebOptions } from '../../api/edge/web-options.ts'
-import { WebConfigFile, WebGuard } from '../../api/edge/web-security.ts'
-import type { Notifications } from '../../api/prometheus/notifications.ts'
-import type { Logger } from '../../base/logger.ts'
+import type { EdgeClock } from '../../web/api/edge/routes.ts'
+import type { WebOptions } from '../../web/api/edge/web-options.ts'
+import { WebConfigFile, WebGuard } from '../../web/api/edge/web-security.ts'
+import type { Notifications } from '../../web/api/prometheus/notifications.ts'
+import type { Logger } from '../../core/base/logger.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 

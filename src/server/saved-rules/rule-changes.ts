@@ -1,12 +1,12 @@
 // Finds what a user has changed in a saved rule. Forms start from the rule in /api/v1/rules, where the expression is
 // reformatted and has no comments, and the labels include those of the group. Saving all of that would rewrite what the
 // user has not touched.
-import { mergePairs } from '../model/label-changes.ts'
-import { labelPairs } from '../model/labels.ts'
-import type { PromqlFeatures } from '../promql/ast.ts'
-import { readExpression } from '../rules/expression.ts'
-import type { RuleOptions, RulePairs } from '../rules/options.ts'
-import type { KeyPath } from '../yaml/list-edit.ts'
+import { mergePairs } from '../../core/model/label-changes.ts'
+import { labelPairs } from '../../core/model/labels.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
+import { readExpression } from '../../alerting/rules/expression.ts'
+import type { RuleOptions, RulePairs } from '../../alerting/rules/options.ts'
+import type { KeyPath } from '../../core/yaml/list-edit.ts'
 
 /** The paths of the YAML keys that have changed; null if the rule is replaced as a whole. */
 export function changedFields(

@@ -3,10 +3,10 @@
 //
 // A saved group was written through the ruler API, and has the field `saved`. A PrometheusRule is a resource in
 // Kubernetes, whose groups share one `file`.
-import { limitOfTenant, type TenantLimit, type TenantLimits } from '../config/tenant-limits.ts'
-import { printDuration } from '../model/duration.ts'
-import { compareText, labelValue, quote } from '../model/labels.ts'
-import type { RuleGroup } from '../rules/options.ts'
+import { limitOfTenant, type TenantLimit, type TenantLimits } from '../../config/tenant-limits.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { compareText, labelValue, quote } from '../../core/model/labels.ts'
+import type { RuleGroup } from '../../alerting/rules/options.ts'
 
 export const countRules = (groups: readonly RuleGroup[]): number =>
   groups.reduce((sum, { rules }) => sum + rules.length, 0)

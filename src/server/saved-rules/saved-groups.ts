@@ -1,16 +1,16 @@
 // The rule groups that were saved by API, each a document named `‹namespace›/‹group›`. A group was valid when it was
 // saved, but flags and files may have changed since. An invalid group is left out and reported, and affects no other.
-import type { SavedGroupData } from '../../protocols/http/saved-rules.ts'
-import type { Logger } from '../base/logger.ts'
-import { SliceQueue, type SliceClock } from '../base/slices.ts'
-import type { Steps } from '../base/steps.ts'
-import { parseRuleGroup, type ParsedGroup, type RuleChecks } from '../config/rule-files.ts'
-import { splitName } from '../documents/kinds.ts'
-import type { DocumentChange, DocumentStore, SavedDocument } from '../documents/store.ts'
-import type { Labels } from '../model/labels.ts'
-import type { RuleGroup } from '../rules/options.ts'
-import type { Dump } from '../schema/dump.ts'
-import { printProblem } from '../schema/problem.ts'
+import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { SliceQueue, type SliceClock } from '../../core/base/slices.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { parseRuleGroup, type ParsedGroup, type RuleChecks } from '../../config/rule-files.ts'
+import { splitName } from '../../config/saved/kinds.ts'
+import type { DocumentChange, DocumentStore, SavedDocument } from '../../config/saved/store.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { RuleGroup } from '../../alerting/rules/options.ts'
+import type { Dump } from '../../core/schema/dump.ts'
+import { printProblem } from '../../core/schema/problem.ts'
 
 /** `group` is null if there is a problem. `printed` is null if the text cannot be read at all. */
 export type SavedGroup = Readonly<{ data: SavedGroupData; group: RuleGroup | null; printed: Dump }>

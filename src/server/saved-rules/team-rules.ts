@@ -3,16 +3,16 @@
 //
 // A PrometheusRule is a resource in Kubernetes, and its namespace becomes its tenant. Saved groups were written through
 // the ruler API. A group's `owner` is the label set that names its tenant.
-import { manualTopics } from '../../protocols/http/manual-topics.ts'
-import type { MonitorsStatus, MonitorStatus } from '../../protocols/http/monitor-responses.ts'
-import type { Notifications } from '../api/prometheus/notifications.ts'
-import type { Logger } from '../base/logger.ts'
-import { singleMetric, type MetricFamily } from '../base/metrics.ts'
-import { mergePairs } from '../model/label-changes.ts'
-import { labelValue } from '../model/labels.ts'
-import type { RuleGroup } from '../rules/options.ts'
-import { resourceFilePrefix } from '../rules/slots.ts'
-import type { Loaded } from '../config/loaded.ts'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
+import type { MonitorsStatus, MonitorStatus } from '../../../protocols/http/monitor-responses.ts'
+import type { Notifications } from '../../web/api/prometheus/notifications.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
+import { mergePairs } from '../../core/model/label-changes.ts'
+import { labelValue } from '../../core/model/labels.ts'
+import type { RuleGroup } from '../../alerting/rules/options.ts'
+import { resourceFilePrefix } from '../../alerting/rules/slots.ts'
+import type { Loaded } from '../../config/loaded.ts'
 import { resourcesOverLimits } from './rule-limits.ts'
 import type { SavedGroups } from './saved-groups.ts'
 

@@ -1,7 +1,7 @@
 // Metrics of an agent's storage. In Prometheus, they have other names than those of a server, and mostly the same
 // values.
 // Source: prometheus tsdb/agent/db.go.
-import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 
 /** Names without `prometheus_agent_` and `prometheus_tsdb_`. */
 const sameNumbers: readonly (readonly [agent: string, storage: string])[] = [

@@ -3,10 +3,10 @@
 import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { entryFiles, incidentsFile, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
-import type { Steps } from '../../base/steps.ts'
-import { checkRoom } from '../../ports/disk-reserve.ts'
-import { directoryOf, type Disk } from '../../ports/disk.ts'
-import { documentKinds } from '../../documents/kinds.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { checkRoom } from '../../core/ports/disk-reserve.ts'
+import { directoryOf, type Disk } from '../../core/ports/disk.ts'
+import { documentKinds } from '../../config/saved/kinds.ts'
 
 export type StateSources = Readonly<{
   disk: Disk

@@ -1,7 +1,7 @@
 // Decompresses the write-ahead log of a Prometheus.
 import { zstdDecompressSync } from 'node:zlib'
 import { unsnappy } from '../../../protocols/remote/snappy.ts'
-import type { Decompressors } from '../../tsdb/wal-import/log.ts'
+import type { Decompressors } from '../../storage/tsdb/wal-import/log.ts'
 
 export const decompressors: Decompressors = {
   snappy: unsnappy,

@@ -1,5 +1,5 @@
-import { PromhiveError } from '../../base/errors.ts'
-import type { Appender } from '../../model/appender.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Appender } from '../../core/model/appender.ts'
 
 /** An appender that can be used before the storage is open. Until `become` is called, all methods throw UNAVAILABLE. */
 export class DeferredAppender implements Appender {

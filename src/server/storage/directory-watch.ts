@@ -1,9 +1,9 @@
 // Notices that the data directory was deleted or unmounted. Writes to the open file of the log still succeed then, but
 // the next start would not find them. The sign is layout.json, which only a start creates: other files and folders
 // reappear, because their writers create what is missing.
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 
 type Ports = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
 

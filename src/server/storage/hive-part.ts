@@ -2,16 +2,16 @@
 //
 // A publisher is one run of a node's appender: its id combines the node's number and an epoch that grows with each
 // start. It numbers its records by a sequence, announces the labels of a series once, and then uses a number, the ref.
-import type { Accounting } from '../../model/series-limits.ts'
+import type { Accounting } from '../../core/model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../replication/sending/remote-write.ts'
-import type { RetentionInHive } from '../../retention/maintenance.ts'
-import type { RemoteWrite } from '../../remote-write/manager.ts'
-import type { LogAppender, RecordLog } from '../../storage/main/appender.ts'
-import type { SeriesHolders } from '../../storage/shared/operations.ts'
-import type { OtherReplicas } from '../../storage/main/other-replicas.ts'
-import type { ReadableLog, StorageWorkers } from '../../storage/main/workers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
-import type { Layout } from '../../data-directory/layout.ts'
+import type { RetentionInHive } from '../../storage/retention/maintenance.ts'
+import type { RemoteWrite } from '../../storage/remote-write/manager.ts'
+import type { LogAppender, RecordLog } from '../../storage/shards/main/appender.ts'
+import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
+import type { OtherReplicas } from '../../storage/shards/main/other-replicas.ts'
+import type { ReadableLog, StorageWorkers } from '../../storage/shards/main/workers.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
+import type { Layout } from '../../storage/data-directory/layout.ts'
 
 /**
  * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,

@@ -1,10 +1,10 @@
 // The series limits of a storage as the API and the metrics show them.
-import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
-import { byMemory, byTotal, causeText, noSeriesLimits } from '../../model/series-limits.ts'
-import { reserveFrom } from '../../tsdb/head/memory-account.ts'
-import { seriesCost } from '../../tsdb/head/series-usage.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import type { MemoryBudget } from '../../core/base/memory/memory-budget.ts'
+import type { MetricFamily } from '../../core/base/metrics.ts'
+import { byMemory, byTotal, causeText, noSeriesLimits } from '../../core/model/series-limits.ts'
+import { reserveFrom } from '../../storage/tsdb/head/memory-account.ts'
+import { seriesCost } from '../../storage/tsdb/head/series-usage.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
 import type { LimitRefusal, LimitsResponse, LimitUse } from '../../../protocols/http/limit-responses.ts'
 import type { Storage } from './storage.ts'
 

@@ -7,10 +7,10 @@ import {
   SummaryMetric,
   type MetricFamily,
   type MetricKind,
-} from '../../base/metrics.ts'
+} from '../../core/base/metrics.ts'
 import type { LogFiles } from '../../../cluster/embedded/log.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
+import type { LogAppender } from '../../storage/shards/main/appender.ts'
 
 export class LogMetrics {
   readonly #compression: LogCompression

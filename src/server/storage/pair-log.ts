@@ -1,10 +1,10 @@
-// The files of the journal of HA pairs (src/pairs/election/journal.ts): a write-ahead log with one shard.
+// The files of the journal of HA pairs (src/ingest/ha-pairs/election/journal.ts): a write-ahead log with one shard.
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import type { JournalLog } from '../../pairs/election/journal.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { JournalLog } from '../../ingest/ha-pairs/election/journal.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 
 type Ports = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
 

@@ -1,9 +1,9 @@
 // The log of one machine, for remote write and other readers besides the shards.
 // It is trimmed only up to the records that these readers still need.
 import type { EmbeddedLog } from '../../../cluster/embedded/log.ts'
-import type { Backlog } from '../../storage/shared/backlog.ts'
-import type { OwnLog } from '../../retention/log-retention.ts'
-import type { ReadableLog } from '../../storage/main/workers.ts'
+import type { Backlog } from '../../storage/shards/shared/backlog.ts'
+import type { OwnLog } from '../../storage/retention/log-retention.ts'
+import type { ReadableLog } from '../../storage/shards/main/workers.ts'
 
 export class RetainedLog implements ReadableLog, OwnLog {
   readonly #log: EmbeddedLog

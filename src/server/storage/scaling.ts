@@ -1,15 +1,15 @@
 // Chooses the number of storage workers at the start, and connects the parts that change it later
-// (src/storage/main/worker-scaling.ts).
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Compute } from '../../ports/compute.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
-import { usefulWorkers, workersForSeries } from '../../storage/main/worker-demand.ts'
-import { cycleWorkers, scaleWorkers, type ScalingDependencies } from '../../storage/main/worker-scaling.ts'
-import { snapshotSizes } from '../../storage/shared/shard-files.ts'
+// (src/storage/shards/main/worker-scaling.ts).
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Compute } from '../../core/ports/compute.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { LogAppender } from '../../storage/shards/main/appender.ts'
+import { usefulWorkers, workersForSeries } from '../../storage/shards/main/worker-demand.ts'
+import { cycleWorkers, scaleWorkers, type ScalingDependencies } from '../../storage/shards/main/worker-scaling.ts'
+import { snapshotSizes } from '../../storage/shards/shared/shard-files.ts'
 import type { StorageOptions } from './storage-options.ts'
-import { readWorkerCount, writeWorkerCount } from '../../data-directory/worker-count.ts'
+import { readWorkerCount, writeWorkerCount } from '../../storage/data-directory/worker-count.ts'
 
 type Ports = Readonly<{ disk: Disk; clock: Clock; compute: Compute; logger: Logger }>
 

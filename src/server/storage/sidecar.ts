@@ -4,10 +4,10 @@
 // overlap in time. So beside a sidecar, a new data directory gets one shard, and a random salt that makes the names of
 // its blocks unique.
 // Source: thanos pkg/shipper/shipper.go.
-import type { Logger } from '../../base/logger.ts'
-import { hasDenseBlocks } from '../../data-directory/dense-mark.ts'
-import type { Layout } from '../../data-directory/layout.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { hasDenseBlocks } from '../../storage/data-directory/dense-mark.ts'
+import type { Layout } from '../../storage/data-directory/layout.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import type { Settings } from '../prometheus/settings.ts'
 
 /** What suggests that a sidecar uploads from the data directory; undefined if nothing does. */

@@ -1,13 +1,13 @@
 // Metrics of the storage with Prometheus' names, from the status of the storage workers and the log.
-import { largest, smallest } from '../../base/extremes.ts'
-import type { MetricFamily, MetricKind, MetricSample } from '../../base/metrics.ts'
-import type { WorkerStatus } from '../../storage/shared/worker-protocol.ts'
-import { operations } from '../../storage/shared/operations.ts'
-import { counted } from '../../storage/shared/counts.ts'
-import { holdReasons } from '../../storage/shared/conversion.ts'
-import type { ConversionStatus } from '../../retention/dense-conversion.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
+import type { MetricFamily, MetricKind, MetricSample } from '../../core/base/metrics.ts'
+import type { WorkerStatus } from '../../storage/shards/shared/worker-protocol.ts'
+import { operations } from '../../storage/shards/shared/operations.ts'
+import { counted } from '../../storage/shards/shared/counts.ts'
+import { holdReasons } from '../../storage/shards/shared/conversion.ts'
+import type { ConversionStatus } from '../../storage/retention/dense-conversion.ts'
 import type { Storage } from './storage.ts'
-import { queryMemoryMetrics } from '../../storage/main/memory-queue.ts'
+import { queryMemoryMetrics } from '../../storage/shards/main/memory-queue.ts'
 
 const family =
   (kind: MetricKind) =>

@@ -1,6 +1,6 @@
 // Shows the problems of the storage as notices in the web application.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import type { Notifications } from '../../api/prometheus/notifications.ts'
+import type { Notifications } from '../../web/api/prometheus/notifications.ts'
 
 const texts = {
   directoryGone:

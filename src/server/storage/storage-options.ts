@@ -1,8 +1,8 @@
 // The options of a node's storage.
-import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
-import type { SeriesLimits } from '../../model/series-limits.ts'
+import type { MemoryBudget } from '../../core/base/memory/memory-budget.ts'
+import type { SeriesLimits } from '../../core/model/series-limits.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
-import type { BlockOptions } from '../../storage/shared/worker-protocol.ts'
+import type { BlockOptions } from '../../storage/shards/shared/worker-protocol.ts'
 
 export type StorageOptions = Readonly<{
   dataDirectory: string

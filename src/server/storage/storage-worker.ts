@@ -1,4 +1,4 @@
-import type { WorkerEntry } from '../../ports/compute.ts'
+import type { WorkerEntry } from '../../core/ports/compute.ts'
 
 /** The program of a storage worker. It is imported here only if a worker runs inline; a thread loads it by itself. */
 export const storageWorker: WorkerEntry = {

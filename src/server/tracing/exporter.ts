@@ -4,17 +4,17 @@
 //
 //   ended span ─▶ queue ─ 512 of them, or 5 s ─▶ request ─▶ taken
 //                                                 └─ busy, unreachable ─▶ repeated for a minute ─▶ dropped
-import { encodeSpans, type EndedSpan } from '../../protocols/otlp/spans.ts'
-import { Cancel } from '../base/cancel.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { SpanAttributes } from '../base/span.ts'
-import type { TracingOptions } from '../config/storage-config.ts'
-import { defaultHttpClientOptions, defaultTlsOptions } from '../model/http-options.ts'
-import { redactUrl } from '../model/net/url.ts'
-import type { Clock, Timer } from '../ports/clock.ts'
-import type { Http, HttpClient } from '../ports/http.ts'
-import { nextWaitMs } from '../base/back-off.ts'
+import { encodeSpans, type EndedSpan } from '../../../protocols/otlp/spans.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { SpanAttributes } from '../../core/base/span.ts'
+import type { TracingOptions } from '../../config/storage-config.ts'
+import { defaultHttpClientOptions, defaultTlsOptions } from '../../core/model/http-options.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
+import type { Http, HttpClient } from '../../core/ports/http.ts'
+import { nextWaitMs } from '../../core/base/back-off.ts'
 
 export type ExporterDependencies = Readonly<{
   clock: Clock

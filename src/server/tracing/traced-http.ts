@@ -1,7 +1,7 @@
 // Makes spans for requests to other programs. A header passes the trace on, so that the receivers can continue it.
-import { messageOf } from '../base/errors.ts'
-import type { Span, Tracer } from '../base/span.ts'
-import type { Http, HttpClient, HttpRequest } from '../ports/http.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Span, Tracer } from '../../core/base/span.ts'
+import type { Http, HttpClient, HttpRequest } from '../../core/ports/http.ts'
 
 export function tracedHttp(http: Http, tracer: Tracer): Http {
   return {

@@ -1,9 +1,9 @@
 // Makes the spans of a program. A trace from a caller is recorded if the caller says so. Of the other traces, a
 // fraction is recorded.
-import type { Span, SpanAttributes, SpanKind, Tracer } from '../base/span.ts'
-import type { EndedSpan } from '../../protocols/otlp/spans.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Random } from '../ports/random.ts'
+import type { Span, SpanAttributes, SpanKind, Tracer } from '../../core/base/span.ts'
+import type { EndedSpan } from '../../../protocols/otlp/spans.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Random } from '../../core/ports/random.ts'
 
 export type TracerDependencies = Readonly<{
   clock: Clock

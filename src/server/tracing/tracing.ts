@@ -1,8 +1,8 @@
 // Switches the tracing of a program on or off, as the configuration says. The code for it is loaded only if it is on.
-import type { Span, SpanAttributes, SpanKind, Tracer } from '../base/span.ts'
-import { redactUrl } from '../model/net/url.ts'
-import type { TracingOptions } from '../config/storage-config.ts'
-import type { Random } from '../ports/random.ts'
+import type { Span, SpanAttributes, SpanKind, Tracer } from '../../core/base/span.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
+import type { TracingOptions } from '../../config/storage-config.ts'
+import type { Random } from '../../core/ports/random.ts'
 import type { ExporterDependencies, SpanExporter } from './exporter.ts'
 
 export type TracingDependencies = ExporterDependencies & Readonly<{ random: Random }>

@@ -1,8 +1,8 @@
 // What operators and accidents do to a simulated hive that runs its own NATS servers. Each event begins in a settled
 // hive, and resolves when the operator has nothing more to do. It throws if the hive does not let the operator finish.
-import { messageOf } from '../../base/errors.ts'
-import type { Rng } from '../../base/rng.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Rng } from '../../core/base/rng.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { HiveNode } from '../hive-world.ts'
 import type { Workload } from '../workload.ts'
 import type { ManagedWorld } from './managed-world.ts'

@@ -5,7 +5,7 @@
 //
 // Time alone does not show that one block can stand for another, because a block may have only late samples. Their
 // sources must show it.
-import { appendAll } from '../base/append-all.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { hasAll } from './duplicates.ts'
 

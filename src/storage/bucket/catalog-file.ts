@@ -3,11 +3,11 @@
 //
 //   {"version":2}                     and a line for each block: its members, with `sources` as the bytes of their
 //                                     numbers in Base64
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { ifUsable } from '../base/file-errors.ts'
-import { replaceFile, type Disk } from '../ports/disk.ts'
+import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
-import { integer, list, object, text, withDefault } from '../base/shape.ts'
+import { integer, list, object, text, withDefault } from '../../core/base/shape.ts'
 import type { SourceExtent } from './sources.ts'
 
 export type KnownBlock = Readonly<{ block: HistoryBlock; metaBytes: number }>

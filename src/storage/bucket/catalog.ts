@@ -6,21 +6,21 @@
 // A block's description is its meta.json. Marks are small files beside it, such as the deletion mark. Records are
 // Promhive's own objects in the bucket: deletions of series, changes of external labels (renames), and claims on
 // labels. A duplicate is a block that compaction has merged into a larger one.
-import type { Cancellation } from '../base/cancel.ts'
-import { messageOf } from '../base/errors.ts'
-import { utf8Text } from '../base/bytes.ts'
-import type { Clock } from '../ports/clock.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { utf8Text } from '../../core/base/bytes.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { isUlid } from '../tsdb/block/ulid.ts'
 import { readDescription, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import { marks } from './blocks/marks.ts'
-import { isRefusal, type Bucket } from './buckets/bucket.ts'
+import { isRefusal, type Bucket } from './clients/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
 import { claimsPrefix, decodeClaim, type Claim } from './identity/claims.ts'
 import { withoutDuplicates } from './duplicates.ts'
-import { inParallel } from '../base/concurrency-limit.ts'
+import { inParallel } from '../../core/base/concurrency-limit.ts'
 import { decodeDeletion, deletionsPrefix } from './deletions.ts'
 import { decodeRename, renameKey, renamesPrefix, type Rename } from './identity/renames.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /**
  * Blocks that are marked for deletion are read for another day: by then,
@@ -110,7 +110,7 @@ export class CatalogReader {
 
   /**
    * @param deleteDelayMs how long a block stays in the bucket after it was marked for deletion.
-   * @param claims the same bucket without its guard (buckets/guarded.ts), which fails all requests for a while after
+   * @param claims the same bucket without its guard (clients/guarded.ts), which fails all requests for a while after
    * one has failed. A missing right to read claims must not have that effect.
    */
   constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity, claims = bucket) {

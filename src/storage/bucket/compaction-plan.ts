@@ -5,7 +5,7 @@
 // merging overlapping blocks cannot be undone, so it happens only where the user has allowed it. Patch blocks are made
 // to be merged into the block that they overlap. Until then, or if only downsampled points are left of that block, they
 // are merged and downsampled among themselves.
-import { labelsKey, type Labels } from '../model/labels.ts'
+import { labelsKey, type Labels } from '../../core/model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks } from './blocks/marks.ts'
 import type { Catalog, CatalogEntry } from './catalog.ts'

@@ -17,11 +17,11 @@
 // The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks
 // by their window, so a new disk has sources of the same names with fewer samples. Without a record all sources are
 // new, which costs time but no samples.
-import { largest } from '../base/extremes.ts'
-import type { TimeRange } from './cover.ts'
+import { largest } from '../../core/base/extremes.ts'
+import type { TimeRange } from './block-choice.ts'
 import { asExpected, finestBlocks, lostTimes, markedAmong, type BucketBlock } from './lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches, union } from './ranges.ts'
-import type { Coverage, LocalSource } from '../../protocols/bus/history-messages.ts'
+import type { Coverage, LocalSource } from '../../../protocols/bus/history-messages.ts'
 
 type Times = Readonly<{ minTime: number; maxTime: number }>
 /** As in a block's meta.json, which omits empty lists. */

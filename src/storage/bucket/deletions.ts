@@ -12,20 +12,20 @@
 //
 // A request is stored only in the bucket that it was made for. Another bucket may have years of samples under the same
 // labels, as from a Thanos sidecar, which the operator could not see when sending the request.
-import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
-import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
-import type { Matcher } from '../model/matcher.ts'
-import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
+import { flag, integer, list, object, text, textOf, type Shape } from '../../core/base/shape.ts'
+import { labelsEqual, labelValue, type Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import type { HistoryBlock } from './blocks/description.ts'
-import type { Bucket } from './buckets/bucket.ts'
-import { putRecord, recordDecoder } from './buckets/records.ts'
-import { overlap, type TimeRange } from './cover.ts'
+import type { Bucket } from './clients/bucket.ts'
+import { putRecord, recordDecoder } from './clients/records.ts'
+import { overlap, type TimeRange } from './block-choice.ts'
 import { beforeWindow } from './points.ts'
 import { difference, rangeOf } from './ranges.ts'
 import type { Exemption } from './blocks/exemptions.ts'
 import { withoutSeams } from './blocks/older-exemptions.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /** Returns the deleted times of a series. */
 export type DeletedTimes = (labels: Labels) => readonly TimeRange[]

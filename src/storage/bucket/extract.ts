@@ -1,23 +1,23 @@
 // Copies the samples of one shard back from this server's blocks in the bucket, for a repair
 // (src/replication/repair/bucket-repair.ts).
-import { Room } from '../ports/disk-reserve.ts'
-import { appendAll } from '../base/append-all.ts'
-import { ByteWriter } from '../base/bytes.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { forgetResets } from '../model/histogram-reset.ts'
-import { encodeLabels, placementHash } from '../model/label-bytes.ts'
-import { compareLabels, labelsEqual, type Labels } from '../model/labels.ts'
+import { Room } from '../../core/ports/disk-reserve.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { ByteWriter } from '../../core/base/bytes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { forgetResets } from '../../core/model/histogram-reset.ts'
+import { encodeLabels, placementHash } from '../../core/model/label-bytes.ts'
+import { compareLabels, labelsEqual, type Labels } from '../../core/model/labels.ts'
 import { newCompaction } from '../tsdb/block/meta.ts'
 import { lateBlockUlid } from '../tsdb/block/ulid.ts'
 import { BlockWriter } from '../tsdb/block/writer.ts'
 import { encodeChunks, type ChunkData } from '../tsdb/chunks/encode.ts'
 import { mergeChunks } from '../tsdb/compact/merge-chunks.ts'
 import type { HistoryBlock } from './blocks/description.ts'
-import { coverRange, type BlockPart, type TimeRange } from './cover.ts'
+import { coverRange, type BlockPart, type TimeRange } from './block-choice.ts'
 import { difference, rangeOf, touches } from './ranges.ts'
 import { seriesOf, type BucketSeries } from './window-difference.ts'
 import type { WindowDependencies } from './window.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 export type BucketExtraction = Readonly<{
   shard: number

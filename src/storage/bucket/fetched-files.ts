@@ -1,11 +1,11 @@
 // What has been fetched of a bucket's objects, in sparse files below one directory: page by page, up to a number of
 // bytes. Readers ask for bytes without waiting; where some are missing, they say which (MissingBytes), the bytes are
 // fetched, and the reader asks again.
-import { PromhiveError } from '../base/errors.ts'
-import { freeBytesOf } from '../ports/disk-reserve.ts'
-import type { Disk, DiskFile } from '../ports/disk.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { freeBytesOf } from '../../core/ports/disk-reserve.ts'
+import type { Disk, DiskFile } from '../../core/ports/disk.ts'
 import { pageBytes, type PagedFiles } from '../tsdb/block/pages.ts'
-import type { ByteRange } from './buckets/bucket.ts'
+import type { ByteRange } from './clients/bucket.ts'
 
 /** Thrown by readers when bytes are missing; the fetcher catches it and fetches them. */
 export class MissingBytes extends Error {

@@ -1,10 +1,10 @@
 // Fetches parts of objects: nearby ranges in one request, many requests in parallel, and no bytes twice.
-import type { Cancellation } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { Semaphore } from '../base/semaphore.ts'
-import type { Bucket, ByteRange } from './buckets/bucket.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { Semaphore } from '../../core/base/semaphore.ts'
+import type { Bucket, ByteRange } from './clients/bucket.ts'
 import { type FetchedFile, type FetchedFiles, MissingBytes } from './fetched-files.ts'
-import { inParallel } from '../base/concurrency-limit.ts'
+import { inParallel } from '../../core/base/concurrency-limit.ts'
 
 /** A request takes about as long as fetching this many bytes, so ranges with smaller gaps are fetched together. */
 const gapBytesMax = 512 << 10

@@ -2,9 +2,9 @@
 // lists. Compactors, retention and the tools all mark a block before they remove it, so a block that goes without a
 // mark is lost. Operators also mark blocks because they are damaged. So a marked block stays expected until a check
 // shows that it is intact.
-import type { TimeRange } from './cover.ts'
+import type { TimeRange } from './block-choice.ts'
 import { rangeOf } from './ranges.ts'
-import type { ExpectedBlock } from '../../protocols/bus/history-messages.ts'
+import type { ExpectedBlock } from '../../../protocols/bus/history-messages.ts'
 
 /** A block of this server. */
 export type BucketBlock = Readonly<{

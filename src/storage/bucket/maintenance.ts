@@ -10,8 +10,8 @@
 // `read`. A job's `parents` are its input blocks. A block is removed in two steps: it gets a deletion mark, and its
 // files are removed after the delete delay, when all readers have seen the mark. Both steps wait until the blocks that
 // take its place have passed a check (successors.ts).
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { labelsEqual, labelsKey, printLabels, type Labels } from '../../core/model/labels.ts'
 import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
 import {
   abandonedAfterMs,

@@ -1,13 +1,13 @@
 // What the queries of a bucket share: its blocks by server, and the indexes that are open.
-import { Cancel, type Cancellation } from '../base/cancel.ts'
+import { Cancel, type Cancellation } from '../../core/base/cancel.ts'
 import { PageCache } from '../tsdb/block/pages.ts'
 import type { DamagedBlock, HistoryBlock } from './blocks/description.ts'
 import { RemoteBlock } from './blocks/reader.ts'
 import { hasAll } from './duplicates.ts'
 import { unlessAborted, type Fetcher } from './fetcher.ts'
-import { Reading, type ReadScope, type Unlisted } from './reading.ts'
+import { Reading, type ReadScope, type Unlisted } from './query-access.ts'
 import { blocksBySource, type HistoryIdentity, type SourceBlocks, type SourceExtent } from './sources.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 const openBlocksMax = 64
 export const pageCacheBytesDefault = 32 << 20

@@ -1,6 +1,6 @@
 // Summary of a bucket by server and resolution, for the status page.
-import type { HistoryGroup } from '../../protocols/http/history-responses.ts'
-import { labelsKey, labelsToObject, printLabels, type Labels } from '../model/labels.ts'
+import type { HistoryGroup } from '../../../protocols/http/history-responses.ts'
+import { labelsKey, labelsToObject, printLabels, type Labels } from '../../core/model/labels.ts'
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import type { Catalog, CatalogEntry } from './catalog.ts'
 import { isPatch } from './blocks/patches.ts'

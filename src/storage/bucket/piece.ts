@@ -1,5 +1,5 @@
-import type { SampleColumns } from '../model/samples.ts'
-import type { TimeRange } from './cover.ts'
+import type { SampleColumns } from '../../core/model/samples.ts'
+import type { TimeRange } from './block-choice.ts'
 import type { Aggregate } from './downsampling/downsampled.ts'
 
 /** The chunks of a series in one part of a block. */

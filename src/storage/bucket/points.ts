@@ -1,6 +1,6 @@
 // Samples of one series, some of which may be downsampled points.
-import { growTo } from '../base/grow-column.ts'
-import { SampleColumns } from '../model/samples.ts'
+import { growTo } from '../../core/base/grow-column.ts'
+import { SampleColumns } from '../../core/model/samples.ts'
 
 export class Points {
   columns = new SampleColumns()

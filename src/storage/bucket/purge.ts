@@ -2,11 +2,11 @@
 //
 // The new block lists the deletions among its sources. It thus has more sources than the old one, so that every reader
 // and compactor, also those of Thanos, prefers it. An interrupted purge leaves both, which is harmless.
-import { withinRoom } from '../ports/disk-reserve.ts'
-import { Cancel } from '../base/cancel.ts'
-import { finishSteps } from '../base/steps.ts'
-import { labelsEqual, labelValue } from '../model/labels.ts'
-import { compileMatchers } from '../model/matching.ts'
+import { withinRoom } from '../../core/ports/disk-reserve.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import { labelsEqual, labelValue } from '../../core/model/labels.ts'
+import { compileMatchers } from '../../core/model/matching.ts'
 import type { BlockReader } from '../tsdb/block/reader.ts'
 import { ulidFrom } from '../tsdb/block/ulid.ts'
 import type { ChunkData } from '../tsdb/chunks/encode.ts'
@@ -18,14 +18,14 @@ import type { RemoteBlock } from './blocks/reader.ts'
 import { removeBlocks } from './blocks/remove.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { downloadBlock, openBlock, type CompactorDependencies } from './compactor.ts'
-import type { TimeRange } from './cover.ts'
+import type { TimeRange } from './block-choice.ts'
 import { deletedIn, type DeletedTimes } from './deletions.ts'
 import { writeSeries, type ChunkedSeries } from './downsampling/coarse-blocks.ts'
 import { downsampledEncoding } from './downsampling/downsampled.ts'
 import { pointsWithin } from './downsampling/slice.ts'
 import { difference, rangeOf, touches } from './ranges.ts'
 import { printExemption } from './blocks/exemptions.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /** The deletions that a block still has samples of, and the number of their series. It reads only the index. */
 export async function findDeleted(

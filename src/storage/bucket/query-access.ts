@@ -4,15 +4,15 @@
 // A source is a server with blocks in the bucket: this one (`own`), a replica that scrapes the same targets
 // (`partner`), or any `other`. A part is the time range that a selector reads from one block. "The storage" is the
 // local data. Resolutions are the distances of downsampled points; 0 stands for raw samples.
-import type { Cancellation } from '../base/cancel.ts'
-import { messageOf } from '../base/errors.ts'
-import { labelPairs, labelsEqual, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
-import type { Matcher } from '../model/matcher.ts'
-import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { labelPairs, labelsEqual, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
-import { coverRange, overlap, type TimeRange } from './cover.ts'
-import { inParallel } from '../base/concurrency-limit.ts'
+import { coverRange, overlap, type TimeRange } from './block-choice.ts'
+import { inParallel } from '../../core/base/concurrency-limit.ts'
 import { listPart, noteFailure, Selection, type SelectedPart } from './selection.ts'
 import {
   isReadByRule,
@@ -28,7 +28,7 @@ import {
 } from './sources.ts'
 import { deletedIn } from './deletions.ts'
 import { allTime, before, difference, intersection } from './ranges.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 export type ReadScope = Readonly<{
   /** The blocks of this server and of its partners are read before this time; later samples are in its storage. */

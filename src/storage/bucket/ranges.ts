@@ -1,6 +1,6 @@
 // Sets of times, as closed ranges. Arguments may be in any order and may overlap; results are sorted and do not touch
 // each other.
-import { overlap, without, type TimeRange } from './cover.ts'
+import { overlap, without, type TimeRange } from './block-choice.ts'
 
 export const allTime: TimeRange = { startMs: -Infinity, endMs: Infinity }
 

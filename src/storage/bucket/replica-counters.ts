@@ -2,12 +2,12 @@
 // for example if they come from recording rules or were downsampled. A lower one would look like a reset, and a higher
 // one like a burst. So the merged counter grows over a switch by as much as one replica's own counter did in that time.
 // Where both have the same counter, nothing changes.
-import { firstAtOrBeyond } from '../kernels/counter.ts'
-import { firstAfter } from '../kernels/window.ts'
-import { add, multiply, subtract, withCounterReset } from '../model/histogram-arithmetic.ts'
-import { detectReset } from '../model/histogram-reset.ts'
-import { counterReset, type Histogram } from '../model/histogram.ts'
-import type { SampleColumns } from '../model/samples.ts'
+import { firstAtOrBeyond } from '../../promql/kernels/counter.ts'
+import { firstAfter } from '../../promql/kernels/window.ts'
+import { add, multiply, subtract, withCounterReset } from '../../core/model/histogram-arithmetic.ts'
+import { detectReset } from '../../core/model/histogram-reset.ts'
+import { counterReset, type Histogram } from '../../core/model/histogram.ts'
+import type { SampleColumns } from '../../core/model/samples.ts'
 import { intervalAt, type Run } from './replicas.ts'
 
 /** Floats and native histograms as counters. */

@@ -11,10 +11,10 @@
 //
 // Thanos' penalty algorithm (pkg/dedup/iter.go) is not used. It skips two intervals at each switch, which empties short
 // ranges, and after a gap of both replicas it ignores one of them for twice as long as that gap.
-import { firstAtOrBeyond } from '../kernels/counter.ts'
-import { isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
-import type { SampleColumns } from '../model/samples.ts'
-import type { TimeRange } from './cover.ts'
+import { firstAtOrBeyond } from '../../promql/kernels/counter.ts'
+import { isStaleAt, staleHigh, staleLow } from '../../core/model/staleness.ts'
+import type { SampleColumns } from '../../core/model/samples.ts'
+import type { TimeRange } from './block-choice.ts'
 import { beforeWindow, type Points } from './points.ts'
 
 /** Consecutive samples [from, to) of one replica. */

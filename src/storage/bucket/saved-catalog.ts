@@ -1,8 +1,8 @@
 // Keeps the last list of the bucket on the local disk. After a restart, the descriptions of blocks need not be fetched
 // again, and queries know whose samples are missing while the bucket is down. catalog-file.ts has the formats.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Disk } from '../ports/disk.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
 import type { CatalogReader } from './catalog.ts'
 

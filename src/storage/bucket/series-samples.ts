@@ -1,15 +1,15 @@
 // Makes the samples of one series from its chunks in many blocks.
 //
 //   for each replica: chunks of its blocks ─▶ points, joined with local samples ─▶ gaps filled from the next replica ─▶ resampled
-import { firstAtOrBeyond } from '../kernels/counter.ts'
-import { firstAfter } from '../kernels/window.ts'
-import { forgetResets } from '../model/histogram-reset.ts'
-import type { Labels } from '../model/labels.ts'
-import { moveSample, SampleColumns } from '../model/samples.ts'
-import { isStaleAt } from '../model/staleness.ts'
+import { firstAtOrBeyond } from '../../promql/kernels/counter.ts'
+import { firstAfter } from '../../promql/kernels/window.ts'
+import { forgetResets } from '../../core/model/histogram-reset.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { moveSample, SampleColumns } from '../../core/model/samples.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
 import { copySample } from '../tsdb/chunks/encode.ts'
 import { mergeInto } from '../tsdb/query/merged-source.ts'
-import type { TimeRange } from './cover.ts'
+import type { TimeRange } from './block-choice.ts'
 import { alignToWindows, endAt, joinCounters } from './downsampling/counters.ts'
 import type { Aggregate } from './downsampling/downsampled.ts'
 import { Spreader, type LookedAt } from './downsampling/spread.ts'

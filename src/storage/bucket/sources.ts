@@ -1,6 +1,6 @@
 // The servers that have blocks in a bucket, as a query sees them: which labels their series get, which of them are
 // replicas of each other, and which of their blocks a selector reads.
-import { largest, smallest } from '../base/extremes.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
 import {
   labelPairs,
   labelsEqual,
@@ -9,10 +9,10 @@ import {
   labelValue,
   withoutLabels,
   type Labels,
-} from '../model/labels.ts'
-import type { CompiledMatcher } from '../model/matching.ts'
+} from '../../core/model/labels.ts'
+import type { CompiledMatcher } from '../../core/model/matching.ts'
 import { interned, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
-import { coverRange, overlap, type BlockPart, type TimeRange } from './cover.ts'
+import { coverRange, overlap, type BlockPart, type TimeRange } from './block-choice.ts'
 
 export type HistoryIdentity = Readonly<{
   /**

@@ -1,8 +1,8 @@
 // What the history reports to the main thread, which bases metrics, notices, retention and query plans on it.
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
-import type { Traffic } from './buckets/guarded.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import type { Traffic } from './clients/guarded.ts'
 import type { HaltedBlocks } from './maintenance.ts'
-import type { Unlisted } from './reading.ts'
+import type { Unlisted } from './query-access.ts'
 import type { HistoryIdentity, SourceExtent } from './sources.ts'
 import type { Standing } from './identity/standing.ts'
 import type { RemovalCounts } from './blocks/remove.ts'

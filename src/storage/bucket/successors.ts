@@ -1,10 +1,10 @@
 // A block's successors are the blocks that were made from it, and take its place when it is removed. Each must first
 // have been read back from the bucket and checked once (blocks/check.ts), or the last intact copy might be removed.
-import { labelsEqual } from '../model/labels.ts'
-import type { Clock } from '../ports/clock.ts'
+import { labelsEqual } from '../../core/model/labels.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import { checkBlock } from './blocks/check.ts'
 import { sourceNumber, type HistoryBlock } from './blocks/description.ts'
-import type { Bucket } from './buckets/bucket.ts'
+import type { Bucket } from './clients/bucket.ts'
 import { hasAll } from './duplicates.ts'
 import { rangeOf, touches } from './ranges.ts'
 

@@ -1,14 +1,14 @@
 // Finds the times in which a replica did not scrape a target, from the target's `up`. A single series cannot show them:
 // where it has no samples, the replica may have been down, or may have seen the series begin later than its partner
 // did.
-import { largest, smallest } from '../base/extremes.ts'
-import { labelPairs, labelsKey, labelValue, type Labels } from '../model/labels.ts'
-import { equals } from '../model/matcher.ts'
-import { SampleColumns } from '../model/samples.ts'
-import { matcherOfValues } from '../model/scope.ts'
-import { staleHigh, staleLow } from '../model/staleness.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
+import { labelPairs, labelsKey, labelValue, type Labels } from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
+import { SampleColumns } from '../../core/model/samples.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
+import { staleHigh, staleLow } from '../../core/model/staleness.ts'
 import { Points } from './points.ts'
-import type { HistorySelector, Reading } from './reading.ts'
+import type { HistorySelector, Reading } from './query-access.ts'
 import { chooseRuns, isGapless, type Outage } from './replicas.ts'
 import type { LocalSeries, SelectedPart, Selection } from './selection.ts'
 import { SeriesSamples, type ReplicaOrder, type SampleUse } from './series-samples.ts'

@@ -1,9 +1,9 @@
 // Which blocks a bucket may have beyond those that are known, while it cannot be listed. Queries of those times get a
 // warning.
-import { labelsEqual, type Labels } from '../model/labels.ts'
+import { labelsEqual, type Labels } from '../../core/model/labels.ts'
 import type { KnownServers } from './catalog-file.ts'
 import { allTime } from './ranges.ts'
-import type { Unlisted } from './reading.ts'
+import type { Unlisted } from './query-access.ts'
 
 /**
  * Prometheus cuts a block an hour after its end, so an outage does not concern queries and rules over the last hour.

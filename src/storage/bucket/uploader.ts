@@ -3,18 +3,18 @@
 // another node may have uploaded the same samples meanwhile; the waiting block is then only removed.
 //
 // A damaged block is removed too. Its window is not recorded as uploaded, so the block is made again from the storage.
-import type { Logger } from '../base/logger.ts'
-import type { Labels } from '../model/labels.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Disk } from '../ports/disk.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { blockNames, deleteBlock } from '../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../tsdb/block/meta.ts'
 import { sourceNumber } from './blocks/description.ts'
-import { isRefusal, type Bucket } from './buckets/bucket.ts'
+import { isRefusal, type Bucket } from './clients/bucket.ts'
 import { removePartialBlock, type RemovalCounts } from './blocks/remove.ts'
 import { findLocalDamage } from './blocks/local-check.ts'
 import { uploadBlock } from './blocks/upload.ts'
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 
 /** The complete blocks in the bucket, and the sources of those with samples of this server. */
 export type Uploaded = Readonly<{ names: ReadonlySet<string>; sources: ReadonlySet<number> }>

@@ -1,20 +1,20 @@
 // Compares the series of a local window with this server's blocks in the bucket. Both are sorted by labels, so it holds
 // one series of the window and one batch of chunks for each block.
-import { Cancel } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { forgetResets } from '../model/histogram-reset.ts'
-import { compareLabels, type Labels } from '../model/labels.ts'
-import { SampleColumns } from '../model/samples.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { forgetResets } from '../../core/model/histogram-reset.ts'
+import { compareLabels, type Labels } from '../../core/model/labels.ts'
+import { SampleColumns } from '../../core/model/samples.ts'
 import { isDamage } from '../tsdb/block/corrupt.ts'
 import { decodeChunk } from '../tsdb/chunks/decode.ts'
 import { copySample, encodeChunks, type ChunkData } from '../tsdb/chunks/encode.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
-import type { BlockPart } from './cover.ts'
+import type { BlockPart } from './block-choice.ts'
 import { deletedIn } from './deletions.ts'
 import { indexesIn, spanOf } from './downsampling/overlaps.ts'
 import { difference } from './ranges.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /** `samples`: for downsampled points, their numbers of samples. Valid until the next series is read. */
 export type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samples: SampleColumns }>

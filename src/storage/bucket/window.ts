@@ -3,10 +3,10 @@
 //
 // Several nodes of a hive may do this at once. Their blocks have different names, since their bytes may differ. If they
 // have the same samples, they also have the same source, so that readers and compactors drop all but one.
-import { finishSteps } from '../base/steps.ts'
-import { labelsEqual, printLabels, type Labels } from '../model/labels.ts'
-import type { Clock } from '../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import { labelsEqual, printLabels, type Labels } from '../../core/model/labels.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import { newCompaction, writeMeta, type BlockMeta } from '../tsdb/block/meta.ts'
 import { PageCache } from '../tsdb/block/pages.ts'
 import { BlockReader } from '../tsdb/block/reader.ts'
@@ -21,13 +21,13 @@ import { checkSpaceForRange } from '../tsdb/compact/plain-size.ts'
 import { sourceNumber, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, patchUlid } from './blocks/patches.ts'
 import { stayingBlocks, type Catalog } from './catalog.ts'
-import { coverRange, overlap, type TimeRange } from './cover.ts'
+import { coverRange, overlap, type TimeRange } from './block-choice.ts'
 import type { Comparison } from './coverage.ts'
 import { seriesTest } from './deletions.ts'
 import { rangeOf, touches } from './ranges.ts'
 import { WindowDifference, type BlockAccess } from './window-difference.ts'
 import { printExemption } from './blocks/exemptions.ts'
-import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /** The storage's samples in [startMs, endMs). */
 export type CollectedWindow = Readonly<{

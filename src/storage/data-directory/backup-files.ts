@@ -1,11 +1,11 @@
 // Keeps this node's part of a backup while a client downloads it. The part is a snapshot, whose hard links would occupy
 // disk space after retention has removed the blocks, so it is also removed if the client disappears.
-import { filesBelow } from '../replication/replicas/replica-fetcher.ts'
-import type { BackupFile } from '../../protocols/http/backup-responses.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { quote } from '../model/labels.ts'
-import type { Clock, Timer } from '../ports/clock.ts'
-import type { Disk } from '../ports/disk.ts'
+import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
+import type { BackupFile } from '../../../protocols/http/backup-responses.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { quote } from '../../core/model/labels.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 
 /**
  * A part that has not been read for this long is removed. It is longer than the time that other nodes have to write

@@ -1,8 +1,8 @@
 // Marks a directory with dense blocks by the version in its layout.json. Older releases then refuse to start; otherwise
 // they would take these blocks for damaged ones. An open storage marks its own directory (running-layout.ts).
-import { utf8Bytes } from '../base/bytes.ts'
-import { ifUsable } from '../base/file-errors.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 import { isDense, readMeta } from '../tsdb/block/meta.ts'
 import { hasLayout, layoutStub, readLayout, writeLayout } from './layout.ts'

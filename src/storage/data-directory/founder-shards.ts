@@ -10,14 +10,14 @@
 //
 // Unlike a node that joins, the founder remains the same storage. So it keeps all files that do not depend on shards,
 // such as its claim in a bucket, its paused targets, and the record of a takeover from Prometheus.
-import { largest } from '../base/extremes.ts'
-import type { Logger } from '../base/logger.ts'
-import { lackingBytes } from '../ports/disk-reserve.ts'
-import type { Disk } from '../ports/disk.ts'
-import type { Random } from '../ports/random.ts'
-import { broughtDirectory, removeOldBlocks, seal } from '../replication/replicas/sealed-blocks.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
-import { operations } from '../storage/shared/operations.ts'
+import { largest } from '../../core/base/extremes.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { lackingBytes } from '../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Random } from '../../core/ports/random.ts'
+import { broughtDirectory, removeOldBlocks, seal } from './sealed-blocks.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
+import { operations } from '../shards/shared/operations.ts'
 import { overlappingRuns } from '../tsdb/compact/plan.ts'
 import { reshardingDirectory, shardsOf } from './layout.ts'
 import { saveDeletions } from './origin.ts'

@@ -1,14 +1,14 @@
 // ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in
 // order.
-import { utf8Text } from '../base/bytes.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { ifUsable } from '../base/file-errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { count, fail, flag, integer, object, text, withDefault } from '../base/shape.ts'
-import type { Disk } from '../ports/disk.ts'
-import { listNumbered } from '../ports/foreign-files.ts'
+import { utf8Text } from '../../core/base/bytes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { count, fail, flag, integer, object, text, withDefault } from '../../core/base/shape.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { listNumbered } from '../../core/ports/foreign-files.ts'
 import { denseLayout, layoutVersion, neededVersion } from './newer-formats.ts'
-import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
+import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
 
 const layoutShape = object({
   version: (value, path): number =>

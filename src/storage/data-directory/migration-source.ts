@@ -1,9 +1,9 @@
 // ‹data›/migrated-from.json: `promhive migrate` has filled this directory from that of a Prometheus, whose files are
 // kept until `promhive migrate --finish`. They never expire, so the server reminds of them before its disk fills.
-import { ifUsable } from '../base/file-errors.ts'
-import { flag, object, text } from '../base/shape.ts'
-import type { Disk } from '../ports/disk.ts'
-import { readState, writeState } from '../ports/state-file.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { flag, object, text } from '../../core/base/shape.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { readState, writeState } from '../../core/ports/state-file.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 
 const format = { shape: object({ directory: text, sharesDisk: flag }) }

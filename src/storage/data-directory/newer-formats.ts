@@ -4,20 +4,20 @@
 // To change a format so that released versions cannot read it, raise the version of the file and `layoutVersion`, and
 // set `neededVersion`. A test (test/compatibility/version.test.ts) fails if a format changes while the version in
 // package.json does not.
-import { utf8Text } from '../base/bytes.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { ifUsable } from '../base/file-errors.ts'
-import type { Disk } from '../ports/disk.ts'
-import { checkSegmentHead, segmentMagic, segmentVersion } from '../../cluster/embedded/log-format.ts'
-import { listNumbered } from '../ports/foreign-files.ts'
+import { utf8Text } from '../../core/base/bytes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
+import { listNumbered } from '../../core/ports/foreign-files.ts'
 import { snapshotMagic, snapshotVersion } from '../tsdb/head/snapshot.ts'
 import { checkSnapshot } from '../tsdb/head/snapshot-read.ts'
 import { baseMagic } from '../remote-write/positions-file.ts'
 
 /**
  * Newest version of layout.json, and thereby of the whole data directory, without dense blocks. A directory gets
- * version 2 only when its log may have replica tags (src/model/senders/replica-tag.ts) or its hive splits shards, so
- * that earlier releases still open all others.
+ * version 2 only when its log may have replica tags (src/core/model/senders/replica-tag.ts) or its hive splits shards,
+ * so that earlier releases still open all others.
  */
 export const layoutVersion = 2
 /**

@@ -1,11 +1,11 @@
 // After a restart, the last build of 0.1.0 could miss series of the head when it applied a deletion. Repeating the
 // deletions automatically could remove samples that were written again since, so the first start of a later version
 // asks the operator to do it.
-import type { Logger } from '../base/logger.ts'
-import type { Disk } from '../ports/disk.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import type { Layout } from './layout.ts'
-import { loadManifest } from '../storage/shared/manifest-file.ts'
-import { shardDirectory } from '../storage/shared/shard-files.ts'
+import { loadManifest } from '../shards/shared/manifest-file.ts'
+import { shardDirectory } from '../shards/shared/shard-files.ts'
 
 /** @param layout as the previous run has left it. */
 export function warnOfEarlierDeletions(

@@ -9,16 +9,16 @@
 //
 // The file is removed last, and the names of the blocks depend only on it, so a crash at any point is followed by the
 // same steps.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { finishSteps } from '../base/steps.ts'
-import type { Clock } from '../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
-import { BlockCut } from '../storage/worker/block-cut.ts'
-import { BlockMetrics } from '../storage/worker/block-metrics.ts'
-import { SetAsideSnapshot, type ShardLog } from '../storage/worker/older-snapshot.ts'
-import { newestSnapshotOffset, setAsideNames, shardDirectory, takeBackSnapshot } from '../storage/shared/shard-files.ts'
-import { loadManifest } from '../storage/shared/manifest-file.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
+import { BlockCut } from '../shards/worker/block-cut.ts'
+import { BlockMetrics } from '../shards/worker/block-metrics.ts'
+import { SetAsideSnapshot, type ShardLog } from '../shards/worker/older-snapshot.ts'
+import { newestSnapshotOffset, setAsideNames, shardDirectory, takeBackSnapshot } from '../shards/shared/shard-files.ts'
+import { loadManifest } from '../shards/shared/manifest-file.ts'
 
 type RecoveryOptions = Readonly<{
   dataDirectory: string

@@ -1,6 +1,6 @@
 // A storage's origin is what it inherits when it is made from the blocks of another one, as by restoring a backup: the
 // external labels, the id, and the ledger (the list of applied deletions). This file passes the origin on and takes it
-// over; src/storage/shared/origin-file.ts has the format.
+// over; src/storage/shards/shared/origin-file.ts has the format.
 //
 // The origin matters with a bucket. There, one storage holds the claim on a set of external labels, and renews it with
 // tokens that it keeps on its disk. A copy must know up to which time it shares the samples and deletions of its
@@ -8,24 +8,24 @@
 //
 // In the stored identity, `renewedMs` is the last renewal of the claim, and `startedMs` the first start since then;
 // both are 0 if there was none. In an origin, `takenMs` is the time up to which the copy shares the samples.
-import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
-import { silentLogger, type Logger } from '../base/logger.ts'
-import type { Clock } from '../ports/clock.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
-import type { LogAppender } from '../storage/main/appender.ts'
-import { missingFrom, readLedgers, recordOnly, requestsOf } from '../storage/shared/ledger.ts'
-import type { SeriesHolders } from '../storage/shared/operations.ts'
-import { readOrigin, writeOrigin } from '../storage/shared/origin-file.ts'
+import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
+import { silentLogger, type Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
+import type { LogAppender } from '../shards/main/appender.ts'
+import { missingFrom, readLedgers, recordOnly, requestsOf } from '../shards/shared/ledger.ts'
+import type { SeriesHolders } from '../shards/shared/operations.ts'
+import { readOrigin, writeOrigin } from '../shards/shared/origin-file.ts'
 import {
   identityOfOrigin,
   noIdentity,
   readIdentityFile,
   writeIdentityFile,
   type StoredIdentity,
-} from '../history/identity/identity-file.ts'
-import { readServers, type UsedBuckets } from '../history/catalog-file.ts'
-import type { UnknownOrigin } from '../history/service/deleting.ts'
-import { messageOf } from '../base/errors.ts'
+} from '../bucket/identity/identity-file.ts'
+import { readServers, type UsedBuckets } from '../bucket/catalog-file.ts'
+import type { UnknownOrigin } from '../bucket/service/deleting.ts'
+import { messageOf } from '../../core/base/errors.ts'
 
 type Files = Readonly<{ disk: Disk; dataDirectory: string }>
 

@@ -5,14 +5,14 @@
 //
 // A replica in a hive can only give up series that have ended: other nodes have refs to the rest, and its log is not
 // read here.
-import type { Logger } from '../base/logger.ts'
-import type { MemoryBudget } from '../base/memory/memory-budget.ts'
-import type { Disk } from '../ports/disk.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { MemoryBudget } from '../../core/base/memory/memory-budget.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { reserveFrom } from '../tsdb/head/memory-account.ts'
 import { seriesCost } from '../tsdb/head/series-usage.ts'
-import type { ReadableLog, StorageWorkers } from '../storage/main/workers.ts'
-import { operations } from '../storage/shared/operations.ts'
-import { snapshotSizes } from '../storage/shared/shard-files.ts'
+import type { ReadableLog, StorageWorkers } from '../shards/main/workers.ts'
+import { operations } from '../shards/shared/operations.ts'
+import { snapshotSizes } from '../shards/shared/shard-files.ts'
 
 export type OversizedHeadsDependencies = Readonly<{
   disk: Disk

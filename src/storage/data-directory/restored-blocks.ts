@@ -1,12 +1,12 @@
 // The list of the blocks that `restore-backup` has written. Only their samples are known to be older than a deletion
-// that the backup lacks. The list lies beside the origin (src/storage/shared/origin-file.ts), and moves into promhive/
-// with it.
-import { originFile } from '../../protocols/http/backup-responses.ts'
-import type { Logger } from '../base/logger.ts'
-import { list, object, text } from '../base/shape.ts'
-import { directoryOf, type Disk } from '../ports/disk.ts'
-import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
-import { importKey } from '../storage/worker/block-owners.ts'
+// that the backup lacks. The list lies beside the origin (src/storage/shards/shared/origin-file.ts), and moves into
+// promhive/ with it.
+import { originFile } from '../../../protocols/http/backup-responses.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { list, object, text } from '../../core/base/shape.ts'
+import { directoryOf, type Disk } from '../../core/ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
+import { importKey } from '../shards/worker/block-owners.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 import { readMeta } from '../tsdb/block/meta.ts'
 

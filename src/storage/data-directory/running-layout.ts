@@ -1,8 +1,8 @@
 // The layout.json of an open storage. Its version rises only when the storage begins to use a newer format, so that
 // older releases can open the directory until then.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Disk } from '../ports/disk.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { hasDenseBlocks } from './dense-mark.ts'
 import { writeLayout, type Layout } from './layout.ts'
 import { denseLayout, layoutVersion } from './newer-formats.ts'

@@ -8,15 +8,15 @@
 //
 // The node then joins like a new one, and `placeSealed` moves the blocks back, from where the hive imports them like
 // any others.
-import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
-import type { Random } from '../../ports/random.ts'
-import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../tsdb/block/directory.ts'
-import { readMeta } from '../../tsdb/block/meta.ts'
-import { finishSteps } from '../../base/steps.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import { makeForeign } from '../../tsdb/block/foreign.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
+import type { Random } from '../../core/ports/random.ts'
+import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../tsdb/block/directory.ts'
+import { readMeta } from '../tsdb/block/meta.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { makeForeign } from '../tsdb/block/foreign.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
-import { takeOrigin, writeOrigin } from '../../storage/shared/origin-file.ts'
+import { takeOrigin, writeOrigin } from '../shards/shared/origin-file.ts'
 
 export type SealDependencies = Readonly<{
   disk: Disk

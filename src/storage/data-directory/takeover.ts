@@ -9,13 +9,13 @@
 // A late sample is one that arrived out of order. Prometheus' write-ahead log (WAL) has all of them, even those that it
 // refused, and its write-behind log (WBL) has those that it accepted. So the import refuses late samples while it reads
 // the WAL, and accepts them afterwards.
-import { momentOf, printMoment } from '../model/moment.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Appender, ExemplarSample, HistogramSample, SeriesHandle } from '../model/appender.ts'
-import type { Labels } from '../model/labels.ts'
-import { SampleColumns } from '../model/samples.ts'
-import { isStaleAt } from '../model/staleness.ts'
-import type { Disk } from '../ports/disk.ts'
+import { momentOf, printMoment } from '../../core/model/moment.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Appender, ExemplarSample, HistogramSample, SeriesHandle } from '../../core/model/appender.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import { SampleColumns } from '../../core/model/samples.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { openBlocks } from '../tsdb/block/directory.ts'
 import { blockHints, type BlockMeta } from '../tsdb/block/meta.ts'
 import { PageCache } from '../tsdb/block/pages.ts'
@@ -23,8 +23,8 @@ import { hasHead, importHead, type HeadSink } from '../tsdb/wal-import/import-he
 import { logSegments, segmentPaths, type Decompressors } from '../tsdb/wal-import/log.ts'
 import { wholeBlocks } from '../tsdb/wal-import/whole-blocks.ts'
 import { takeoverVersion } from './newer-formats.ts'
-import { fail, object, text } from '../base/shape.ts'
-import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
+import { fail, object, text } from '../../core/base/shape.ts'
+import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
 
 /** During the takeover, this module decides how late samples may be. */
 export type TakeoverAppender = Appender & { outOfOrderWindowMs: number }

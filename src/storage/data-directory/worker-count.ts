@@ -1,13 +1,13 @@
 // ‹data›/promhive/workers.json: the number of storage workers that ingestion last needed, with which a node starts. A
 // node that has never needed more than one has no such file. It is only a hint, so any problem with it counts as one
 // worker.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { count, object } from '../base/shape.ts'
-import type { Disk } from '../ports/disk.ts'
-import { readState, writeState } from '../ports/state-file.ts'
-import { seriesOfOneWorker } from '../storage/main/worker-demand.ts'
-import { snapshotSizes } from '../storage/shared/shard-files.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { count, object } from '../../core/base/shape.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { readState, writeState } from '../../core/ports/state-file.ts'
+import { seriesOfOneWorker } from '../shards/main/worker-demand.ts'
+import { snapshotSizes } from '../shards/shared/shard-files.ts'
 import { shardsOf } from './layout.ts'
 
 const format = { shape: object({ workers: count }) }

@@ -5,10 +5,10 @@
 // The format is that of Prometheus (promql/query_logger.go). An entry is a single write to the page cache, which takes
 // some microseconds. Nothing is synced, because the file only has to survive the death of the process, not that of the
 // machine.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Disk, DiskFile } from '../ports/disk.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk, DiskFile } from '../../core/ports/disk.ts'
 
 const entryBytes = 1000
 /** A larger file was not written by this program, and is not read. */

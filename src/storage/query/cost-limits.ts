@@ -1,6 +1,6 @@
 // Limits of --enable-feature=query-cost. A request may only lower the limits of the configuration.
-import { PromhiveError } from '../base/errors.ts'
-import { printGoDuration } from '../model/go-duration.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { printGoDuration } from '../../core/model/go-duration.ts'
 
 /** 0 = no limit. */
 export type CostLimits = Readonly<{ seriesMax: number; samplesReadMax: number; durationMaxMs: number }>

@@ -1,9 +1,9 @@
 // Metrics of --enable-feature=query-cost: the cost of queries, and the number of queries that were refused because of
 // it.
-import { PromhiveError, queryFailureOf } from '../base/errors.ts'
-import type { HistogramMetric, MetricsRegistry, Numbers } from '../base/metrics.ts'
+import { PromhiveError, queryFailureOf } from '../../core/base/errors.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 import type { CostLimits } from './cost-limits.ts'
-import type { SampleCounts } from '../storage/shared/query-protocol.ts'
+import type { SampleCounts } from '../shards/shared/query-protocol.ts'
 
 const powersOfFour = (first: number): number[] => Array.from({ length: 12 }, (_, i) => first * 4 ** i)
 

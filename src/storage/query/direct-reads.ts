@@ -2,13 +2,13 @@
 // of every shard.
 // The worker then answers a request from start to end. A result of null makes the caller fall back to the general path,
 // which runs a query in stages (query-service.ts).
-import { PromhiveError } from '../base/errors.ts'
-import { releasePages } from '../base/memory/shared-pages.ts'
-import { reservationOf } from '../base/query-memory/reservation.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
-import { unlessLosses } from '../storage/shared/losses.ts'
-import { operations, type SeriesHolders } from '../storage/shared/operations.ts'
-import type { FinalResponse } from '../storage/shared/query-protocol.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { releasePages } from '../../core/base/memory/shared-pages.ts'
+import { reservationOf } from '../../core/base/query-memory/reservation.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
+import { unlessLosses } from '../shards/shared/losses.ts'
+import { operations, type SeriesHolders } from '../shards/shared/operations.ts'
+import type { FinalResponse } from '../shards/shared/query-protocol.ts'
 import { LabelLists } from './label-lists.ts'
 import type { DirectReads } from './queryable.ts'
 

@@ -1,14 +1,14 @@
 // Explains why an expression has no result, for panels, the query page and backtests. Queries find its innermost empty
 // part. If that is a selector, it gets the same diagnosis as in a rule.
-import type { QueryDiagnosis } from '../../protocols/http/diagnosis.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { Binary, Expr, VectorSelector } from '../promql/ast.ts'
-import { valueType } from '../promql/check.ts'
-import { printExpr, printOperator } from '../promql/print.ts'
-import { childrenOf } from '../promql/walk.ts'
-import { msOf } from '../rules/selectors/needs.ts'
-import { diagnose, selectorText } from '../rules/selectors/diagnosis.ts'
-import type { Selector, StoredSeries } from '../rules/selectors/stored-series.ts'
+import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Binary, Expr, VectorSelector } from '../../promql/ast.ts'
+import { valueType } from '../../promql/check.ts'
+import { printExpr, printOperator } from '../../promql/print.ts'
+import { childrenOf } from '../../promql/walk.ts'
+import { msOf } from '../../alerting/rules/selectors/needs.ts'
+import { diagnose, selectorText } from '../../alerting/rules/selectors/diagnosis.ts'
+import type { Selector, StoredSeries } from '../../alerting/rules/selectors/stored-series.ts'
 
 export type EmptyResultDependencies = Readonly<{
   timeMs: number

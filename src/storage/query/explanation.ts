@@ -3,18 +3,18 @@
 // Leaves, which read samples, run on the shards. One worker, the coordinator, combines their results. A leaf's `chain`
 // lists further operations that were pushed down to the shards (`links`), and a final aggregation (`top`). `kept` names
 // an operation that stayed on the coordinator instead, with the reason.
-import { encodePeerMessage } from '../../protocols/bus/peer-message.ts'
-import type { PlanNode, QueryPlan, Transfer } from '../../protocols/http/query-plan.ts'
-import { printDuration } from '../model/duration.ts'
-import { quote } from '../model/labels.ts'
-import { formatFloatG } from '../model/number-text.ts'
-import type { KeptReason, LeafTask, StagedLeaf } from '../promql/leaf-schedule.ts'
-import type { Leaf } from '../promql/leaf/leaf.ts'
-import type { PackedLeafResult } from '../promql/leaf/pack.ts'
-import type { RowOperation } from '../promql/leaf/row-operations.ts'
-import { childrenOf, type Node, type Plan } from '../promql/plan/node.ts'
-import { printAggregateHead, printOperator } from '../promql/print.ts'
-import { checkFunctions } from '../promql/series-operations.ts'
+import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
+import type { PlanNode, QueryPlan, Transfer } from '../../../protocols/http/query-plan.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { quote } from '../../core/model/labels.ts'
+import { formatFloatG } from '../../core/model/number-text.ts'
+import type { KeptReason, LeafTask, StagedLeaf } from '../../promql/leaf-schedule.ts'
+import type { Leaf } from '../../promql/leaf/leaf.ts'
+import type { PackedLeafResult } from '../../promql/leaf/pack.ts'
+import type { RowOperation } from '../../promql/leaf/row-operations.ts'
+import { childrenOf, type Node, type Plan } from '../../promql/plan/node.ts'
+import { printAggregateHead, printOperator } from '../../promql/print.ts'
+import { checkFunctions } from '../../promql/series-operations.ts'
 
 const reasons: Readonly<Record<KeptReason, string>> = {
   otherSources: 'the bucket, another server or a node of an older release may have some of the series',

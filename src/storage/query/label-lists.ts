@@ -3,9 +3,9 @@
 // Browsers request all label names and values on every page load and keystroke, so responses without selectors are
 // cached. They stay valid until a series is added or removed, which the worker signals by a counter in shared memory.
 // Cached responses therefore do not wait while the worker is busy with queries.
-import type { Cancellation } from '../base/cancel.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
-import { operations, type Holds, type ListResponse, type ListRequest } from '../storage/shared/operations.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
+import { operations, type Holds, type ListResponse, type ListRequest } from '../shards/shared/operations.ts'
 
 /** Number of cached responses, and limit of the size of each. */
 const responsesMax = 64

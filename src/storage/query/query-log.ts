@@ -1,13 +1,13 @@
 // The query log (`global.query_log_file`): a line of JSON for each query, in the format of Prometheus 3. A reload opens
 // the file again, so that rotated files work. Writing never delays a query. Lines that the disk cannot take are dropped
 // and counted.
-import type { Logger } from '../base/logger.ts'
-import type { MetricsRegistry, Numbers } from '../base/metrics.ts'
-import { alertTimeText } from '../notifier/payload.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { LineFile, OpenLineFile } from '../ports/line-file.ts'
-import type { QueryOrigin } from '../rules/querying.ts'
-import type { SampleCounts } from '../storage/shared/query-protocol.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
+import { alertTimeText } from '../../alerting/notifier/payload.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { LineFile, OpenLineFile } from '../../core/ports/line-file.ts'
+import type { QueryOrigin } from '../../alerting/rules/querying.ts'
+import type { SampleCounts } from '../shards/shared/query-protocol.ts'
 
 export type QueryLogDependencies = Readonly<{
   clock: Clock

@@ -1,9 +1,9 @@
 // Divides an expression into the parts from which it is calculated, so that people can see which part is empty or
 // large.
-import type { QueryPart, QueryParts } from '../../protocols/http/query-parts.ts'
-import type { Expr } from '../promql/ast.ts'
-import { valueType } from '../promql/check.ts'
-import { limitedText, printAggregateHead, printExpr, printOperator, printSubquerySuffix } from '../promql/print.ts'
+import type { QueryPart, QueryParts } from '../../../protocols/http/query-parts.ts'
+import type { Expr } from '../../promql/ast.ts'
+import { valueType } from '../../promql/check.ts'
+import { limitedText, printAggregateHead, printExpr, printOperator, printSubquerySuffix } from '../../promql/print.ts'
 
 export function queryParts(expr: Expr): QueryParts {
   return { whole: partOf(expr, limitedText()), comparison: comparisonOf(expr) }

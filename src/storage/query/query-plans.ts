@@ -1,14 +1,14 @@
 // Parses and plans the queries of a storage worker. Dashboards and rules repeat their queries, so syntax trees are
 // cached, and for rules also plans.
-import { PromhiveError } from '../base/errors.ts'
-import { threadCaches } from '../base/memory/thread-caches.ts'
-import type { Expr } from '../promql/ast.ts'
-import { withExternalLabels } from '../promql/external-labels.ts'
-import { parseExpr, printProblem } from '../promql/parse/parse.ts'
-import { movedPlan } from '../promql/plan/move.ts'
-import type { Plan } from '../promql/plan/node.ts'
-import { plan } from '../promql/plan/plan.ts'
-import type { QueryRequest } from '../storage/shared/query-protocol.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { threadCaches } from '../../core/base/memory/thread-caches.ts'
+import type { Expr } from '../../promql/ast.ts'
+import { withExternalLabels } from '../../promql/external-labels.ts'
+import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
+import { movedPlan } from '../../promql/plan/move.ts'
+import type { Plan } from '../../promql/plan/node.ts'
+import { plan } from '../../promql/plan/plan.ts'
+import type { QueryRequest } from '../shards/shared/query-protocol.ts'
 
 const trees = new Map<string, Expr>()
 /** By query. A plan is valid for requests with the same `options`. */

@@ -1,9 +1,9 @@
 // Limits how many queries run at a time (--query.max-concurrency). Rules wait ahead of clients. They also have a few
 // slots of their own, because queries of clients can keep all others for minutes.
-import type { Cancellation } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { priorities, type Priority } from '../base/query-memory/pool.ts'
-import type { Clock } from '../ports/clock.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { priorities, type Priority } from '../../core/base/query-memory/pool.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { ActiveQueries } from './active-queries.ts'
 
 const ruleSlots = 2

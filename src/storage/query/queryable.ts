@@ -7,11 +7,11 @@
 // whereas leaves (the parts of a query that read samples) run next to the data and return only results. So a wrapper
 // adds its samples in one of two ways. It can send them to the shards along with the leaves, as remote read does. Or it
 // can run the leaves itself and replace some steps of the shards' results, as the bucket does.
-import type { ReadQuery } from '../../protocols/remote/read.ts'
-import type { Cancellation } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { Span } from '../base/span.ts'
-import type { Labels } from '../model/labels.ts'
+import type { ReadQuery } from '../../../protocols/remote/read.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Span } from '../../core/base/span.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import type {
   ListRequest,
   ListResponse,
@@ -19,15 +19,15 @@ import type {
   RequestOf,
   ResponseOf,
   SelectRequest,
-} from '../storage/shared/operations.ts'
+} from '../shards/shared/operations.ts'
 import type {
   BucketOptions,
   FinalResponse,
   LeavesRequest,
   ProvideRequest,
   QueryRequest,
-} from '../storage/shared/query-protocol.ts'
-import type { AcknowledgedWrites } from '../storage/shared/isolation.ts'
+} from '../shards/shared/query-protocol.ts'
+import type { AcknowledgedWrites } from '../shards/shared/isolation.ts'
 import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../tsdb/head/cardinality.ts'
 
 /** `skipsBucket`: the caller needs only the present series, and must not wait for blocks of many years. */

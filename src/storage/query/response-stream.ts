@@ -1,13 +1,13 @@
 // Fetches a large response from a storage worker piece by piece, as fast as the client reads it. The worker keeps the
 // result in columns and writes the JSON of one piece at a time (response-writer.ts), so the whole text is never in
 // memory.
-import type { Reservation } from '../base/query-memory/reservation.ts'
-import { releasePages } from '../base/memory/shared-pages.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
-import { operations } from '../storage/shared/operations.ts'
-import type { ResponsePiece } from '../storage/shared/query-protocol.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { freeColumn } from '../base/short-lived-columns.ts'
+import type { Reservation } from '../../core/base/query-memory/reservation.ts'
+import { releasePages } from '../../core/base/memory/shared-pages.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
+import { operations } from '../shards/shared/operations.ts'
+import type { ResponsePiece } from '../shards/shared/query-protocol.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { freeColumn } from '../../core/base/short-lived-columns.ts'
 
 /**
  * Returns all bytes of a response whose first piece has arrived. Cancelling the reservation ends the stream and

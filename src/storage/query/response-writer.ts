@@ -1,13 +1,13 @@
 // Writes the JSON of a query's result in a storage worker, as a whole or in pieces that the main thread fetches
 // (response-stream.ts).
-import type { MemoryAccount } from '../base/query-memory/account.ts'
-import { sharedPageBytes, type SharedPages } from '../base/memory/shared-pages.ts'
-import type { JsonBytes } from '../model/json-bytes.ts'
-import type { Steps } from '../base/steps.ts'
-import type { Budget } from '../promql/engine.ts'
-import type { WorkerResponse } from '../storage/worker/state.ts'
-import { WrittenResponse } from '../storage/worker/written-response.ts'
-import type { ResponsePiece } from '../storage/shared/query-protocol.ts'
+import type { MemoryAccount } from '../../core/base/query-memory/account.ts'
+import { sharedPageBytes, type SharedPages } from '../../core/base/memory/shared-pages.ts'
+import type { JsonBytes } from '../../core/model/json-bytes.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import type { Budget } from '../../promql/engine.ts'
+import type { WorkerResponse } from '../shards/worker/state.ts'
+import { WrittenResponse } from '../shards/worker/written-response.ts'
+import type { ResponsePiece } from '../shards/shared/query-protocol.ts'
 
 /** A piece ends after the series that fills this many pages (1.5 MiB). */
 const piecePages = 6

@@ -1,7 +1,7 @@
 // Turns responses into the vectors of rules, with the costs by which rules are batched and their groups are spread over
 // a hive.
-import type { QueryVector } from '../rules/querying.ts'
-import type { SampleCounts, VectorResponse } from '../storage/shared/query-protocol.ts'
+import type { QueryVector } from '../../alerting/rules/querying.ts'
+import type { SampleCounts, VectorResponse } from '../shards/shared/query-protocol.ts'
 
 /**
  * In series: planning a query and sending its leaves take about as long as 500 of them, and 100 samples as long as one.

@@ -1,5 +1,5 @@
 // Lists running queries, so that users can see and stop them, and the slowest queries of the last hour.
-import type { Cancel } from '../base/cancel.ts'
+import type { Cancel } from '../../core/base/cancel.ts'
 
 export type KnownQuery = Readonly<{
   id: number

@@ -1,9 +1,9 @@
 // Restricts reads to the series of a tenant. It adds the scope to leaves and selectors: rewriting expressions would
 // miss the series that info() reads without naming them. Methods are listed one by one, so that a new one does not
 // compile until it is restricted.
-import type { Matcher } from '../model/matcher.ts'
-import { narrowedSelector, narrowedSelectors } from '../model/scope.ts'
-import type { RangeRequest, SelectRequest } from '../storage/shared/operations.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { narrowedSelector, narrowedSelectors } from '../../core/model/scope.ts'
+import type { RangeRequest, SelectRequest } from '../shards/shared/operations.ts'
 import type { Queryable } from './queryable.ts'
 
 /** @param scope undefined: all series may be read. */

@@ -1,9 +1,9 @@
-// Reads series for the checks of rules' selectors (src/rules/selectors/).
+// Reads series for the checks of rules' selectors (src/alerting/rules/selectors/).
 //
 // The checks find rules that cannot fire because their selectors match nothing. `isCheck` keeps these reads from
 // counting as a use of the metrics, and lets a limited read return any of the matching series.
-import type { Cancellation } from '../base/cancel.ts'
-import type { SeriesReads } from '../rules/selectors/stored-series.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import type { SeriesReads } from '../../alerting/rules/selectors/stored-series.ts'
 import { Read, type Queryable } from './queryable.ts'
 
 export function selectorReads(queryable: Queryable, signal: Cancellation): SeriesReads {

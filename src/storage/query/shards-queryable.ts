@@ -1,16 +1,16 @@
 // The innermost Queryable: it sends each read to the `holders` of the shards. On a single server, the holders are this
 // node's storage workers (`holders === workers`); in a hive, they are the nodes with replicas. Samples that cannot be
 // read are collected as gaps, and become warnings.
-import { largest, smallest } from '../base/extremes.ts'
-import { copiedBytes } from '../base/query-memory/estimate.ts'
-import { reservationOf } from '../base/query-memory/reservation.ts'
-import { unpackLabels } from '../model/packed-labels.ts'
-import type { Leaf } from '../promql/engine.ts'
-import { Gaps } from '../storage/shared/gaps.ts'
-import { operations, type Operation, type SeriesHolders } from '../storage/shared/operations.ts'
-import type { QueryRequest } from '../storage/shared/query-protocol.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
+import { copiedBytes } from '../../core/base/query-memory/estimate.ts'
+import { reservationOf } from '../../core/base/query-memory/reservation.ts'
+import { unpackLabels } from '../../core/model/packed-labels.ts'
+import type { Leaf } from '../../promql/engine.ts'
+import { Gaps } from '../shards/shared/gaps.ts'
+import { operations, type Operation, type SeriesHolders } from '../shards/shared/operations.ts'
+import type { QueryRequest } from '../shards/shared/query-protocol.ts'
 import type { Queryable, Read } from './queryable.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
 import { loneReads, replicaReads } from './direct-reads.ts'
 
 export function shardsQueryable({

@@ -1,7 +1,7 @@
 // Writes the member `stats` in the response to a query.
-import type { JsonBytes } from '../model/json-bytes.ts'
-import { formatFloatF } from '../model/number-text.ts'
-import type { QueryCost, QueryStats } from '../promql/engine.ts'
+import type { JsonBytes } from '../../core/model/json-bytes.ts'
+import { formatFloatF } from '../../core/model/number-text.ts'
+import type { QueryCost, QueryStats } from '../../promql/engine.ts'
 
 type Timings = Readonly<{ queuedMs: number; prepareMs: number; evalMs: number; sortMs: number }>
 

@@ -1,8 +1,8 @@
 // Limits how many queries of each tenant run at a time. A query waits here before it takes memory or one of the node's
 // slots, so the backlog of one tenant delays no other. A query for several tenants counts for each.
-import type { Cancellation } from '../base/cancel.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { Clock } from '../ports/clock.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 
 export type TenantQuota = Readonly<{ tenant: string; queriesMax: number }>
 

@@ -1,8 +1,9 @@
-// Adds results of rules that still wait for a slow disk to the queries of their group (src/rules/group-writes.ts).
-import { Scope } from '../model/scope.ts'
-import { nativeMatchers } from '../promql/native-as-classic.ts'
-import type { TimedSamples } from '../rules/samples.ts'
-import type { RemoteColumns } from '../storage/shared/query-protocol.ts'
+// Adds results of rules that still wait for a slow disk to the queries of their group
+// (src/alerting/rules/group-writes.ts).
+import { Scope } from '../../core/model/scope.ts'
+import { nativeMatchers } from '../../promql/native-as-classic.ts'
+import type { TimedSamples } from '../../alerting/rules/samples.ts'
+import type { RemoteColumns } from '../shards/shared/query-protocol.ts'
 import type { Queryable } from './queryable.ts'
 
 export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]): Queryable {

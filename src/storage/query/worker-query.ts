@@ -10,11 +10,11 @@
 //
 // A leaf stops early if its series are sparse: most have samples at only a few steps. A survey then estimates the sizes
 // of all leaves, and the query starts again, divided into slices of time that need less memory.
-import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage/worker/state.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { MemoryAccount } from '../base/query-memory/account.ts'
-import { copiedBytes, listBytes } from '../base/query-memory/estimate.ts'
-import type { Histogram } from '../model/histogram.ts'
+import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../shards/worker/state.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { MemoryAccount } from '../../core/base/query-memory/account.ts'
+import { copiedBytes, listBytes } from '../../core/base/query-memory/estimate.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
 import {
   Budget,
   Evaluation,
@@ -34,19 +34,19 @@ import {
   type Plan,
   type QueryResult,
   type QueryValue,
-} from '../promql/engine.ts'
-import { overlaid } from '../promql/leaf/overlay.ts'
-import { notingCoverage } from '../promql/leaf/windows.ts'
-import { stoppingIfSparse, surveyedSliceCount, surveyLeaves } from '../promql/plan/slicing.ts'
-import type { Steps } from '../base/steps.ts'
-import { queryValueSteps } from '../promql/result-json.ts'
-import { freeVector } from '../promql/vector.ts'
+} from '../../promql/engine.ts'
+import { overlaid } from '../../promql/leaf/overlay.ts'
+import { notingCoverage } from '../../promql/leaf/windows.ts'
+import { stoppingIfSparse, surveyedSliceCount, surveyLeaves } from '../../promql/plan/slicing.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { queryValueSteps } from '../../promql/result-json.ts'
+import { freeVector } from '../../promql/vector.ts'
 import type { ReadView } from '../tsdb/head/read-view.ts'
 import { flatPart } from './remote-read/flat-series.ts'
 import { remotePart } from './remote-read/series-part.ts'
-import type { SeriesSource } from '../model/samples.ts'
+import type { SeriesSource } from '../../core/model/samples.ts'
 import type { SeriesPart } from '../tsdb/query/merged-source.ts'
-import { storedSeries } from '../storage/worker/stored-series.ts'
+import { storedSeries } from '../shards/worker/readable-series.ts'
 import type {
   CostResponse,
   FinalResponse,
@@ -59,15 +59,15 @@ import type {
   SampleCounts,
   StageResponse,
   VectorResponse,
-} from '../storage/shared/query-protocol.ts'
+} from '../shards/shared/query-protocol.ts'
 import { Explanation } from './explanation.ts'
 import { writeCost, writeStats } from './stats-json.ts'
 import { ResponseWriter } from './response-writer.ts'
-import type { SharedPages } from '../base/memory/shared-pages.ts'
-import { compareLabels, withoutLabels, type Labels } from '../model/labels.ts'
-import { withDefaults } from '../promql/external-labels.ts'
-import { affecting, refuseLosses } from '../storage/shared/losses.ts'
-import { msgpackCodec } from '../../protocols/msgpack.ts'
+import type { SharedPages } from '../../core/base/memory/shared-pages.ts'
+import { compareLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { withDefaults } from '../../promql/external-labels.ts'
+import { affecting, refuseLosses } from '../shards/shared/losses.ts'
+import { msgpackCodec } from '../../../protocols/msgpack.ts'
 import { planOf } from './query-plans.ts'
 import { costOf } from './rule-vectors.ts'
 

@@ -1,12 +1,12 @@
 // `convert_nhcb_to_classic`: sends native histograms with custom buckets as classic series (…_bucket, …_count, …_sum),
 // which other systems support. Source: prometheus storage/remote convertAndEnqueueNHCB, model/histogram
 // ConvertNHCBToClassic.
-import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
-import type { Histogram } from '../model/histogram.ts'
-import { cumulativeCounts } from '../model/histogram-classic.ts'
-import { labelValue, withLabel, type Labels } from '../model/labels.ts'
-import { openMetricsFloat } from '../model/number-text.ts'
-import { staleNaN } from '../model/staleness.ts'
+import type { WriteRequestBuilder } from '../../../protocols/remote/write-request.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+import { cumulativeCounts } from '../../core/model/histogram-classic.ts'
+import { labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
+import { openMetricsFloat } from '../../core/model/number-text.ts'
+import { staleNaN } from '../../core/model/staleness.ts'
 
 /** Sends the current value of a series with these labels. */
 export type SendFloat = (labels: Labels, value: number) => void

@@ -1,7 +1,7 @@
-// Fetches the storage's decisions (../storage/shared/decisions.ts) on the records of one log shard, many with each
+// Fetches the storage's decisions (../shards/shared/decisions.ts) on the records of one log shard, many with each
 // request.
-import { PromhiveError } from '../base/errors.ts'
-import { decodeDecisions, type DecisionRange } from '../storage/shared/decisions.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { decodeDecisions, type DecisionRange } from '../shards/shared/decisions.ts'
 
 /** Returns the decisions from a record on; null if the shard has not applied that record yet. */
 export type ReadDecisions = (shard: number, from: number) => Promise<DecisionRange | null>

@@ -1,16 +1,16 @@
 // What the manager (manager.ts) passes to an endpoint (endpoint.ts).
-import type { Logger } from '../base/logger.ts'
-import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import type { Labels } from '../model/labels.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { HttpClient } from '../ports/http.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import type { Labels } from '../../core/model/labels.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { HttpClient } from '../../core/ports/http.ts'
 import type { ReadDecisions } from './decision-reader.ts'
 import type { SendableLog } from './log-merge.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 import type { OtherShards } from './pace.ts'
 import type { EndpointPositions } from './positions.ts'
 import type { SeriesMetadata } from './series-metadata.ts'
-import type { Base } from '../../protocols/bus/peer-responses.ts'
+import type { Base } from '../../../protocols/bus/peer-responses.ts'
 
 export type EndpointDependencies = Readonly<{
   options: RemoteWriteOptions

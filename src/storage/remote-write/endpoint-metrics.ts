@@ -1,8 +1,8 @@
 // Updates the series that belong to one remote-write endpoint, and removes them with it. metrics.ts registers the
 // metrics. A row is a metric's series for one endpoint name and URL. In a hive, each storage shard has its own sender
 // with its own EndpointMetrics, so several instances may share a row. An entry is a sample, exemplar or histogram.
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import type { Numbers } from '../base/metrics.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import type { Numbers } from '../../core/base/metrics.ts'
 import { byKind, type DropReason, type RemoteWriteMetrics, type SampleCounts, type SampleKind } from './metrics.ts'
 
 type Row = ReturnType<Numbers['labels']>

@@ -2,9 +2,9 @@
 // the histograms, and that is the usual order. With n entries in the record, the index in a position (positions.ts) is
 // the entry's number in the usual order, and 2n + its rank in mixed order. Earlier releases used the indexes below 2n
 // for all records, so their positions skip nothing in mixed order.
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { HistogramOrder, orderKey } from '../../protocols/bus/histogram-order.ts'
-import type { AnnouncedSeries } from '../storage/shared/announced.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { HistogramOrder, orderKey } from '../../../protocols/bus/histogram-order.ts'
+import type { AnnouncedSeries } from '../shards/shared/announced.ts'
 import type { SentSeries } from './sent-series.ts'
 
 /**

@@ -1,7 +1,7 @@
 // Groups the stored exemplars of a log record by series, so that each can be sent with a sample of its series.
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import type { SentExemplar } from '../../protocols/remote/write-request.ts'
-import { decision } from '../storage/shared/decisions.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import type { SentExemplar } from '../../../protocols/remote/write-request.ts'
+import { decision } from '../shards/shared/decisions.ts'
 
 /** By ref, the exemplars that are not sent yet, and the time of the newest stored sample. */
 export type RecordExemplars = Map<number, { left: SentExemplar[]; newestMs: number }>

@@ -1,10 +1,10 @@
 // Reads the records of all log shards in the order of the times at which they were written. An endpoint with a backlog
 // of hours must not send one shard after the other, because receivers reject samples that are much older than their
 // newest one.
-import type { Logger } from '../base/logger.ts'
-import type { Log, LogRecord } from '../../cluster/ports.ts'
-import { readFailureOf } from '../../cluster/read-failure.ts'
-import { appendedMsOf } from '../../protocols/bus/write-batch.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Log, LogRecord } from '../../../cluster/ports.ts'
+import { readFailureOf } from '../../../cluster/read-failure.ts'
+import { appendedMsOf } from '../../../protocols/bus/write-batch.ts'
 import { DecisionReader, type Decisions, type ReadDecisions } from './decision-reader.ts'
 
 /**

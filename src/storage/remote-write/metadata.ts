@@ -1,14 +1,14 @@
 // Periodically sends the types and help texts of scraped metrics in separate requests, as remote write 1.0 does.
 // Metadata is not in the log; if a request fails, the next round makes up for it. Source: prometheus
 // storage/remote/metadata_watcher.go.
-import { Cancel } from '../base/cancel.ts'
-import type { Logger } from '../base/logger.ts'
-import { encodeSnappy } from '../../protocols/remote/snappy.ts'
-import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
+import { encodeWriteV1, type SentMetadata } from '../../../protocols/remote/write-encode.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 import { post, type PostDependencies } from './post.ts'
 import { Wake } from './wake.ts'
-import { nextWaitMs } from '../base/back-off.ts'
+import { nextWaitMs } from '../../core/base/back-off.ts'
 
 export type MetadataDependencies = PostDependencies &
   Readonly<{

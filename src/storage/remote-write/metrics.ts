@@ -1,7 +1,7 @@
 // The metrics of remote write. RemoteWriteMetrics registers them once, and EndpointMetrics updates the series of one
 // endpoint. A row is the set of series with one `remote_name` and `url`. In a hive, each shard has its own endpoint,
 // and they share a row.
-import type { HistogramMetric, MetricsRegistry, Numbers } from '../base/metrics.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 
 export type SampleKind = 'samples' | 'exemplars' | 'histograms'
 export type SampleCounts = Readonly<Record<SampleKind, number>>

@@ -13,12 +13,12 @@
 // A shard that makes no progress is left behind only on evidence that the receiver takes samples. So after a while, a
 // waiting request that is not far ahead is sent as a trial. If the receiver is down, the trial fails, and the others
 // keep waiting.
-import { assert } from '../base/assert.ts'
-import { smallest } from '../base/extremes.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { decision, receiverBoundMs } from '../storage/shared/decisions.ts'
+import { assert } from '../../core/base/assert.ts'
+import { smallest } from '../../core/base/extremes.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { decision, receiverBoundMs } from '../shards/shared/decisions.ts'
 import type { EndpointPositions, Mark } from './positions.ts'
 
 /** A request has the samples of records whose marks are at most this far apart. */

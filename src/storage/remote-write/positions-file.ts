@@ -16,16 +16,16 @@
 // Records name series by refs, whose labels a publisher (one run of a node) announces only once. So a base has, for
 // each publisher, records that repeat these announcements. The two notes are overwritten in turn, so that a crash
 // leaves one intact. A write shard is one of an endpoint's parallel senders; `shard` alone is a shard of the storage.
-import { ByteWriter, utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { crc32c } from '../base/crc32c.ts'
-import { messageOf } from '../base/errors.ts'
-import { isShortage } from '../base/file-errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { count, integer, list, object, text } from '../base/shape.ts'
-import { makeDurableDirectory, replaceFileAsync, type Disk } from '../ports/disk.ts'
+import { ByteWriter, utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { isShortage } from '../../core/base/file-errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { count, integer, list, object, text } from '../../core/base/shape.ts'
+import { makeDurableDirectory, replaceFileAsync, type Disk } from '../../core/ports/disk.ts'
 import { ProgressNote } from './progress-note.ts'
 import { sectionShape, type Progress } from './sections.ts'
-import type { AnnouncedBefore, Base } from '../../protocols/bus/peer-responses.ts'
+import type { AnnouncedBefore, Base } from '../../../protocols/bus/peer-responses.ts'
 
 export const baseMagic = 0x31425250
 const headBytes = 32

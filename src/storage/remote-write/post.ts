@@ -1,10 +1,10 @@
 // Sends a request once and interprets the response. Source: prometheus storage/remote/client.go.
-import type { Cancellation } from '../base/cancel.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { retryAfterMs } from '../base/retry-after.ts'
-import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { HttpClient } from '../ports/http.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { retryAfterMs } from '../../core/base/retry-after.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { HttpClient } from '../../core/ports/http.ts'
 
 export type PostDependencies = Readonly<{
   options: RemoteWriteOptions

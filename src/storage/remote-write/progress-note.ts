@@ -1,8 +1,8 @@
 // Makes the progress of one endpoint durable before each of its requests (positions-file.ts). Two files are overwritten
 // in turn, so that a power failure during a write leaves the previous note. Replacing a file would take many times as
 // long.
-import { utf8Bytes } from '../base/bytes.ts'
-import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../../core/ports/disk.ts'
 
 export class ProgressNote {
   readonly #disk: Disk

@@ -1,7 +1,7 @@
 // Reports the backlog of a section of `remote_write` that no section of the present configuration continues.
-import { smallest } from '../base/extremes.ts'
-import type { Logger } from '../base/logger.ts'
-import { redactUrl } from '../model/net/url.ts'
+import { smallest } from '../../core/base/extremes.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
 import type { RemoteWriteMetrics } from './metrics.ts'
 import type { Progress } from './sections.ts'
 

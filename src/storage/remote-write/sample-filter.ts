@@ -1,8 +1,8 @@
 // Decides which samples the settings of an endpoint exclude, and which histograms it converts to classic ones.
-import type { BatchHistogram } from '../../protocols/bus/batch-parts.ts'
-import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import { customBucketsSchema } from '../model/histogram.ts'
-import { isStale } from '../model/staleness.ts'
+import type { BatchHistogram } from '../../../protocols/bus/batch-parts.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import { customBucketsSchema } from '../../core/model/histogram.ts'
+import { isStale } from '../../core/model/staleness.ts'
 import type { DropReason } from './metrics.ts'
 import type { SentSeries } from './sent-series.ts'
 import type { StatelessSeries } from './stateless.ts'

@@ -1,16 +1,16 @@
 // Passes the stored samples of a decoded record to the write shards of an endpoint (endpoint.ts), by the hash of their
 // labels. It drops those that the endpoint's settings exclude, keeps late ones apart, and converts histograms to
 // classic series if the receiver needs that.
-import { isStaleAt } from '../model/staleness.ts'
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
-import type { AnnouncedSeries } from '../storage/shared/announced.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import type { WriteRequestBuilder } from '../../../protocols/remote/write-request.ts'
+import type { AnnouncedSeries } from '../shards/shared/announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { mixedOrder } from './entry-order.ts'
 import type { Timing, WriteShard } from './write-shard.ts'
 import { exemplarsByRef, takeExemplars, type RecordExemplars } from './exemplars.ts'
-import { decision, receiverBoundMs } from '../storage/shared/decisions.ts'
+import { decision, receiverBoundMs } from '../shards/shared/decisions.ts'
 import type { Positions } from './positions.ts'
 import type { DropReason, SampleKind } from './metrics.ts'
 import type { WriteShardRates } from './write-shard-count.ts'

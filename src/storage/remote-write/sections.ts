@@ -1,12 +1,12 @@
 // Finds the stored progress that belongs to each section of `remote_write`. Progress is stored under a key: the
 // section's name, or else its URL and position. Operators edit all three, so the progress also records the section that
 // it was made with.
-import { utf8Bytes } from '../base/bytes.ts'
-import { crc32c } from '../base/crc32c.ts'
-import { sameValue } from '../base/secret.ts'
-import { count, object, text, withDefault } from '../base/shape.ts'
-import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import { redactUrl } from '../model/net/url.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
+import { crc32c } from '../../core/base/crc32c.ts'
+import { sameValue } from '../../core/base/secret.ts'
+import { count, object, text, withDefault } from '../../core/base/shape.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
 import type { EndpointPositions } from './positions.ts'
 
 /**

@@ -1,9 +1,9 @@
 // The series of one endpoint with their encoded labels, after external labels and relabeling. Labels are encoded once,
 // when the log announces a series; samples refer to series by number. They are stored in columns and pages, without an
 // object per series.
-import { growTo } from '../base/grow-column.ts'
-import { PairRows } from '../pairs/series-state.ts'
-import type { SeriesForm } from '../../protocols/remote/write-request.ts'
+import { growTo } from '../../core/base/grow-column.ts'
+import { PairRows } from '../../ingest/ha-pairs/series-state.ts'
+import type { SeriesForm } from '../../../protocols/remote/write-request.ts'
 
 const pageBytes = 256 << 10
 

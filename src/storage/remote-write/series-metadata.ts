@@ -1,10 +1,10 @@
 // Caches the metadata that remote write 2.0 sends with each series: the type, help and unit of its metric, as reported
 // by targets. An unknown name triggers a refresh. Refreshes back off, because some series never have metadata, such as
 // rule results and `up`.
-import type { MetricType } from '../model/metadata.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
-import { nextWaitMs } from '../base/back-off.ts'
+import type { MetricType } from '../../core/model/metadata.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
+import { nextWaitMs } from '../../core/base/back-off.ts'
 
 /** The suffixes that series may have in addition to their family's name. */
 const suffixes: Readonly<Record<string, readonly MetricType[]>> = {

@@ -1,16 +1,16 @@
 // Creates the HTTP client of an endpoint. With `sigv4`, `azuread` or `google_iam`, it adds authorization headers to
 // each request.
-import { assert } from '../base/assert.ts'
-import { Cancel } from '../base/cancel.ts'
-import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import { AwsAccount } from '../cloud/aws.ts'
-import { azureTokens, type AzureIdentity } from '../cloud/azure.ts'
-import { googleLogin } from '../cloud/google.ts'
-import { Api } from '../cloud/api.ts'
-import type { LoginPorts } from '../cloud/login-ports.ts'
-import { cloudHttpClientOptions, type SigV4Options } from '../model/http-options.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Http, HttpClient, HttpRequest } from '../ports/http.ts'
+import { assert } from '../../core/base/assert.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import { AwsAccount } from '../../core/cloud/aws.ts'
+import { azureTokens, type AzureIdentity } from '../../core/cloud/azure.ts'
+import { googleLogin } from '../../core/cloud/google.ts'
+import { Api } from '../../core/cloud/api.ts'
+import type { LoginPorts } from '../../core/cloud/login-ports.ts'
+import { cloudHttpClientOptions, type SigV4Options } from '../../core/model/http-options.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Http, HttpClient, HttpRequest } from '../../core/ports/http.ts'
 
 /** Prometheus' label for the metrics of these connections. */
 const name = 'remote_storage_write_client'

@@ -1,9 +1,9 @@
 // `mode: stateless` of remote write guarantees that the metadata of every series is complete, so receivers need not
 // remember earlier requests. Samples without this metadata are not sent. Source: prometheus
 // storage/remote/queue_manager.go.
-import { labelValue, metricName, type Labels } from '../model/labels.ts'
-import { isMetricType, metricTypeLabel, type Metadata } from '../model/metadata.ts'
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
+import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
+import { isMetricType, metricTypeLabel, type Metadata } from '../../core/model/metadata.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { DropReason } from './metrics.ts'
 
 /** The series that the server itself writes for scrapes and alerts. No target reports their metadata. */

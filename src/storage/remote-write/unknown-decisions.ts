@@ -2,11 +2,11 @@
 // damaged file. Such records are sent whole, and the receiver decides: a request that it refuses is sent again in parts
 // (write-shard.ts). Only the duplicates of HA pairs are left out, because a receiver would accept them and mix the
 // samples of both servers.
-import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { origin } from '../model/senders/sample-origin.ts'
-import { verdict, type PairRows } from '../pairs/series-state.ts'
-import { decision } from '../storage/shared/decisions.ts'
-import { judgeRecord, type PublisherRefs } from '../pairs/record-verdicts.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { origin } from '../../core/model/senders/sample-origin.ts'
+import { verdict, type PairRows } from '../../ingest/ha-pairs/series-state.ts'
+import { decision } from '../shards/shared/decisions.ts'
+import { judgeRecord, type PublisherRefs } from '../../ingest/ha-pairs/record-verdicts.ts'
 
 /** Must be called once for each such record, in the order of the log. */
 export function assumedDecisions(

@@ -1,5 +1,5 @@
 // An interruptible sleep for the loops of remote write. A wake-up that comes before the sleep is not lost.
-import type { Clock, Timer } from '../ports/clock.ts'
+import type { Clock, Timer } from '../../core/ports/clock.ts'
 
 /** Lets a loop sleep until `now` is called. */
 export class Wake {

@@ -1,7 +1,7 @@
 // Determines how many write shards (parallel senders) an endpoint needs, from moving averages of its throughput and
 // from its backlog.
 // Source: prometheus storage/remote/queue_manager.go (calculateDesiredShards), ewma.go.
-import type { RemoteWriteOptions } from '../config/remote-config.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 
 export const ratesEveryMs = 10_000

@@ -10,14 +10,14 @@
 //
 // A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of
 // their own, and a refused request with such samples, or doubtful ones, is sent again in halves.
-import { base64 } from '../base/bytes.ts'
-import { Cancel } from '../base/cancel.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { HttpClient } from '../ports/http.ts'
-import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import { splitRequest } from '../../protocols/remote/split-request.ts'
-import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
+import { base64 } from '../../core/base/bytes.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { HttpClient } from '../../core/ports/http.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import { splitRequest } from '../../../protocols/remote/split-request.ts'
+import type { WriteRequestBuilder } from '../../../protocols/remote/write-request.ts'
 import type { SampleKind } from './metrics.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 import type { SendableLog } from './log-merge.ts'
@@ -25,7 +25,7 @@ import { spanMs, type Pace } from './pace.ts'
 import { later, type Mark, type Positions } from './positions.ts'
 import { post } from './post.ts'
 import { Wake } from './wake.ts'
-import { nextWaitMs } from '../base/back-off.ts'
+import { nextWaitMs } from '../../core/base/back-off.ts'
 
 /**
  * The requests of a batch, in the order in which they are sent. `old` samples are far behind other series, but in order

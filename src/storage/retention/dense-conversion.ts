@@ -2,14 +2,14 @@
 // pages. Only one block of the node is converted at a time, which bounds the memory, disk space and CPU that it takes.
 //
 //   old enough ─▶ no hold ─▶ older releases are locked out ─▶ its worker writes, compares and replaces it
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { Clock } from '../ports/clock.ts'
-import { lacksRoom } from '../ports/disk-reserve.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
-import type { ConversionHold, ConversionState } from '../storage/shared/conversion.ts'
-import { operations } from '../storage/shared/operations.ts'
-import type { BlockSize } from '../storage/shared/worker-protocol.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { lacksRoom } from '../../core/ports/disk-reserve.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
+import type { ConversionHold, ConversionState } from '../shards/shared/conversion.ts'
+import { operations } from '../shards/shared/operations.ts'
+import type { BlockSize } from '../shards/shared/worker-protocol.ts'
 import { isDense } from '../tsdb/block/meta.ts'
 
 type Amount = Readonly<{ blocks: number; bytes: number }>

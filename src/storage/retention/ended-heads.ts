@@ -1,14 +1,14 @@
 // Copies of whole windows need the samples of all shards. But a shard cuts a window only when newer samples arrive, so
 // a shard whose series have all ended keeps its last samples in the head. Such heads are written to blocks of their
 // own, which only the copies read: ‹data›/promhive/ended/‹ULID›/.
-import { largest, smallest } from '../base/extremes.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { Disk } from '../ports/disk.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { blockNames, deleteBlock, sweepUnfinished } from '../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../tsdb/block/meta.ts'
-import { operations } from '../storage/shared/operations.ts'
-import type { HeadState } from '../storage/shared/worker-protocol.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
+import { operations } from '../shards/shared/operations.ts'
+import type { HeadState } from '../shards/shared/worker-protocol.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
 
 export type EndedHeadsDependencies = Readonly<{
   options: Readonly<{ dataDirectory: string; chunkRangeMs: number }>

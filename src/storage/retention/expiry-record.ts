@@ -1,10 +1,10 @@
 // ‹data›/promhive/expired.json: up to which time retention has removed blocks. By this record, `promhive migrate
 // --finish` tells an expired block from a lost one, whose original it must keep.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { integer, object } from '../base/shape.ts'
-import type { Disk } from '../ports/disk.ts'
-import { readState, writeState } from '../ports/state-file.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { integer, object } from '../../core/base/shape.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { readState, writeState } from '../../core/ports/state-file.ts'
 
 const format = { shape: object({ untilMs: integer }) }
 

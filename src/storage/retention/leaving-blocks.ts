@@ -1,7 +1,7 @@
 // Retention of a storage whose blocks are uploaded: it removes only blocks that are in the bucket, and announces them
 // some time before. From then on queries read the time of these blocks from the bucket, so that no query finds it in
 // neither place.
-import type { Clock } from '../ports/clock.ts'
+import type { Clock } from '../../core/ports/clock.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 
 /** Least time between the two. It is longer than a query may use what it knows of the storage's oldest samples. */

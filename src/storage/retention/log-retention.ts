@@ -6,17 +6,17 @@
 //   a backlog      └ free room only ┘└── may displace blocks ──┘
 //
 // Time passes by the clock or by the samples, whichever is faster: a sender that catches up writes days in minutes.
-import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { ShardId } from '../model/ids.ts'
-import type { Clock } from '../ports/clock.ts'
-import { spareBytes } from '../ports/disk-reserve.ts'
-import type { Disk } from '../ports/disk.ts'
-import type { Backlog } from '../storage/shared/backlog.ts'
-import type { LogAppender } from '../storage/main/appender.ts'
-import type { StorageWorkers } from '../storage/main/workers.ts'
-import { operations } from '../storage/shared/operations.ts'
-import { snapshotOffsets } from '../storage/shared/shard-files.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { ShardId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { spareBytes } from '../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import type { Backlog } from '../shards/shared/backlog.ts'
+import type { LogAppender } from '../shards/main/appender.ts'
+import type { StorageWorkers } from '../shards/main/workers.ts'
+import { operations } from '../shards/shared/operations.ts'
+import { snapshotOffsets } from '../shards/shared/shard-files.ts'
 
 export interface OwnLog {
   readonly bytes: number

@@ -1,7 +1,7 @@
 // Retention waits for uploads, and uploads need disk space. A disk that filled up during an outage of the bucket would
 // therefore stay full, so appends are refused a little earlier. A reserved file would not do: senders with a backlog
 // take its space once it is released.
-import { largest } from '../base/extremes.ts'
+import { largest } from '../../core/base/extremes.ts'
 import { isDense, type BlockMeta } from '../tsdb/block/meta.ts'
 
 /** An upload writes its window up to three times, and the heads still write their blocks and snapshots. */

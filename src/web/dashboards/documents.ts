@@ -2,9 +2,9 @@
 // a resource of its new API, or YAML with ConfigMaps that hold such JSON.
 //
 // Grafana has two formats: the classic one with `panels` or `rows`, and a new one with `elements` and `layout`.
-import { PromhiveError, messageOf } from '../base/errors.ts'
-import { resolveScalar } from '../yaml/scalar.ts'
-import { parseYaml, type YamlNode } from '../yaml/tree.ts'
+import { PromhiveError, messageOf } from '../../core/base/errors.ts'
+import { resolveScalar } from '../../core/yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 import { classicForm } from './new-format.ts'
 

@@ -9,10 +9,10 @@ import {
   type DashboardData,
   type DashboardList,
   type ListedDashboard,
-} from '../../protocols/http/dashboards.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { isInaccessible } from '../base/file-errors.ts'
-import { limits } from '../base/limits.ts'
+} from '../../../protocols/http/dashboards.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { isInaccessible } from '../../core/base/file-errors.ts'
+import { limits } from '../../core/base/limits.ts'
 import { dashboardOf } from './dashboard.ts'
 import { documentsOf, encodingProblem, isYaml, type Document } from './documents.ts'
 import { metricsIn } from './expression-metrics.ts'

@@ -5,7 +5,7 @@
 // The classic one has a flat list of panels and rows, each with a position in one grid. Rows and tabs may have
 // variables of their own, which become variables of the dashboard; `renames` maps their names to those that they have
 // there.
-import { appendAll } from '../base/append-all.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import { numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 import { withPath } from './panel-paths.ts'
 import { SectionVariables, withRenames, type Renames } from './section-variables.ts'

@@ -5,17 +5,17 @@
 //   new dashboard                   goes to --web.dashboards if possible    is a saved file
 //
 // Saved files are in the data directory. In a hive, all nodes have them (src/replication/documents.ts).
-import type { DashboardChange as Change, VersionData } from '../../protocols/http/dashboard-edits.ts'
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { PromhiveError } from '../base/errors.ts'
-import { limits } from '../base/limits.ts'
+import type { DashboardChange as Change, VersionData } from '../../../protocols/http/dashboard-edits.ts'
+import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { limits } from '../../core/base/limits.ts'
 import { dashboardIn, edited } from './editing/edits.ts'
 import { textOf } from './json.ts'
 import type { DashboardFiles, DashboardLibrary, DashboardOrigin } from './library.ts'
-import { ChangeQueue, versionData, whoChanged, type Sharing } from '../documents/changes.ts'
-import type { DocumentFolder } from '../documents/folder.ts'
-import { hashOf, nameOf, versionOf } from '../documents/history.ts'
-import { documentKinds } from '../documents/kinds.ts'
+import { ChangeQueue, versionData, whoChanged, type Sharing } from '../../config/saved/changes.ts'
+import type { DocumentFolder } from '../../config/saved/folder.ts'
+import { hashOf, nameOf, versionOf } from '../../config/saved/history.ts'
+import { documentKinds } from '../../config/saved/kinds.ts'
 
 /** A directory as the library reads it, and as it is written. */
 export type WritableFiles = Readonly<{ files: DashboardFiles; folder: DocumentFolder }>

@@ -1,6 +1,6 @@
 // Presents the saved dashboards of tenants to the library as files. The name of such a document is the dashboard's uid.
-import { splitTenantUid, tenantUid } from '../../protocols/http/dashboards.ts'
-import type { DocumentKey, DocumentStore } from '../documents/store.ts'
+import { splitTenantUid, tenantUid } from '../../../protocols/http/dashboards.ts'
+import type { DocumentKey, DocumentStore } from '../../config/saved/store.ts'
 import type { DashboardFiles } from './library.ts'
 
 const extension = '.json'

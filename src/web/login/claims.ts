@@ -1,7 +1,7 @@
 // Reads a caller's name and groups from the claims of a provider.
 import type { Identity } from '../api/edge/access/options.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { ClaimsConfig } from '../config/provider-config.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { ClaimsConfig } from '../../config/provider-config.ts'
 
 export type Claims = Readonly<Record<string, unknown>>
 

@@ -20,9 +20,9 @@ import {
   type CustomFetch,
 } from 'openid-client'
 import type { Identity, IdentityProvider, LoginChecks } from '../api/edge/access/options.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { Secret } from '../base/secret.ts'
-import { clientAuthMethods, type ClientAuthMethod, type OidcConfig } from '../config/provider-config.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Secret } from '../../core/base/secret.ts'
+import { clientAuthMethods, type ClientAuthMethod, type OidcConfig } from '../../config/provider-config.ts'
 import { claimOf, identityOf, needsVerification, verificationClaims, type Claims } from './claims.ts'
 import { providerFetch, providerTimeoutMs, reasonOf } from './provider-fetch.ts'
 

@@ -1,7 +1,7 @@
 // Requests to an identity provider, with the proxy, TLS settings and credentials of its section.
-import { messageOf } from '../base/errors.ts'
-import { isDefaultHttpClient, toHttpClientOptions, type HttpClientValue } from '../schema/http-client.ts'
-import { nodeHttp } from '../ports/node/http/http.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { isDefaultHttpClient, toHttpClientOptions, type HttpClientValue } from '../../core/schema/http-client.ts'
+import { nodeHttp } from '../../core/ports/node/http/http.ts'
 
 export const providerTimeoutMs = 10_000
 const responseBytesMax = 1 << 20

@@ -1,7 +1,7 @@
 // The web application: the navigation, and one page at a time. The code of each page is loaded when it is first opened.
 import { render, type ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { Page } from '../../protocols/http/pages.ts'
+import type { Page } from '../../../protocols/http/pages.ts'
 import { followOldLink, go, isTrial, serves, useAddress } from './navigation/address.ts'
 import { caller, isTenant, may } from './server/caller.ts'
 import { useClockOffset } from './server/clock.ts'

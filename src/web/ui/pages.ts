@@ -1,6 +1,6 @@
 // All pages by their addresses, each with a function that loads it.
 import type { ComponentType } from 'preact'
-import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../protocols/http/pages.ts'
+import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../../protocols/http/pages.ts'
 import { isTrial, serves } from './navigation/address.ts'
 
 export const pages =

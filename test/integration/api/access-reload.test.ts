@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { AccessFile } from '../../../src/access/access-file.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { AccessFile } from '../../../src/web/login/access-file.ts'
 import { startRig } from '../../support/fake-api-backend.ts'
 
 it('fails a reload while the access file is invalid, and applies a valid file at once', async () => {

@@ -1,13 +1,13 @@
 // Promhive's own part of the OpenAPI document, against the routes and the recorded examples.
 import { expect, it } from 'vitest'
-import { hostHandlers } from '../../../src/api/alertmanager/host-handlers.ts'
-import { loginRoutes } from '../../../src/api/edge/access/login-routes.ts'
-import { documentOf } from '../../../src/api/prometheus/openapi/document.ts'
-import { ownTopics } from '../../../src/api/prometheus/openapi/own-paths.ts'
-import { prometheusRoutes } from '../../../src/api/prometheus/prometheus-api.ts'
+import { hostHandlers } from '../../../src/web/api/alertmanager/host-handlers.ts'
+import { loginRoutes } from '../../../src/web/api/edge/access/login-routes.ts'
+import { documentOf } from '../../../src/web/api/prometheus/openapi/document.ts'
+import { ownTopics } from '../../../src/web/api/prometheus/openapi/own-paths.ts'
+import { prometheusRoutes } from '../../../src/web/api/prometheus/prometheus-api.ts'
 import { trialRoutes } from '../../../src/cli/try/assemble.ts'
 import { recordedExamples, violations } from '../../reference/exchange.ts'
-import { defaultApiOptions } from '../../../src/api/prometheus/options.ts'
+import { defaultApiOptions } from '../../../src/web/api/prometheus/options.ts'
 import { FakeBackend } from '../../support/fake-api-backend.ts'
 
 /** Stands for the dependencies of handlers, which are not called here. */

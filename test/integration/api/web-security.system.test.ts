@@ -3,16 +3,16 @@ import { hash } from 'bcryptjs'
 import { connect as connectHttp2 } from 'node:http2'
 import { request, type RequestOptions } from 'node:https'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import type { WebFiles, WebOptions, WebTlsOptions } from '../../../src/api/edge/web-options.ts'
+import type { WebFiles, WebOptions, WebTlsOptions } from '../../../src/web/api/edge/web-options.ts'
 import {
   clientProblem,
   secureContext,
   subjectNames,
   WebConfigFile,
   WebGuard,
-} from '../../../src/api/edge/web-security.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
+} from '../../../src/web/api/edge/web-security.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
 import {
   caCertificate,

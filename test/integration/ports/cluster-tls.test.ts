@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { nodeSockets } from '../../../src/ports/node/sockets.ts'
+import { nodeSockets } from '../../../src/core/ports/node/sockets.ts'
 import { readClusterTls } from '../../../src/server/alertmanager/cluster-tls.ts'
 import {
   caCertificate,

@@ -1,9 +1,9 @@
 // The real HTTP client of saved receivers, between an allowed and a forbidden server on loopback.
 import { expect, it, onTestFinished } from 'vitest'
-import { confinedPorts } from '../../../src/alerting/receivers/confined-ports.ts'
-import { Destinations } from '../../../src/alerting/receivers/destinations.ts'
-import { cloudHttpClientOptions, defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { confinedPorts } from '../../../src/alerting/alertmanager/receivers/confined-ports.ts'
+import { Destinations } from '../../../src/alerting/alertmanager/receivers/destinations.ts'
+import { cloudHttpClientOptions, defaultHttpClientOptions } from '../../../src/core/model/http-options.ts'
+import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
 import { Exporter } from '../../support/exporter.ts'
 
 it('checks requests, redirects, proxies and requests for tokens', async () => {

@@ -1,11 +1,11 @@
 // What clients and listeners make of their connections, as `net_conntrack_*` tells it.
 import { createServer, type AddressInfo } from 'node:net'
 import { expect, it } from 'vitest'
-import { Connections } from '../../../src/api/edge/connections.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { Connections } from '../../../src/web/api/edge/connections.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
+import { defaultHttpClientOptions } from '../../../src/core/model/http-options.ts'
+import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
 import { dialMetrics, listenerMetrics } from '../../../src/server/connection-metrics.ts'
 
 it('counts connections by the name of their client, and those that fail by reason', async () => {

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { toolPorts } from '../../../src/cli/tool/tool-io.ts'
-import { nodeHost } from '../../../src/ports/node/host.ts'
+import { nodeHost } from '../../../src/core/ports/node/host.ts'
 import { temporaryDirectory, until } from '../../support/processes.ts'
 
 // The root of a user namespace may be unable to set groups
@@ -26,7 +26,7 @@ describe.skipIf(!mayChangeGroups)('a program with an account (skipped unless run
     onTestFinished(remove)
     const pidFile = join(path, 'pid')
     const program = ['sh', '-c', 'echo $$ > "$0.new"; mv "$0.new" "$0"; exec sleep 600', pidFile]
-    const script = `import { nodeHost } from '${new URL('../../../src/ports/node/host.ts', import.meta.url).href}'
+    const script = `import { nodeHost } from '${new URL('../../../src/core/ports/node/host.ts', import.meta.url).href}'
       await nodeHost({}).run(${JSON.stringify(program)}, ${JSON.stringify({ account })})`
     const command = spawn(process.execPath, ['--input-type=module', '--eval', script], { stdio: 'inherit' })
     onTestFinished(() => void command.kill('SIGKILL'))

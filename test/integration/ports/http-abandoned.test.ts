@@ -5,8 +5,8 @@ import * as net from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import * as tls from 'node:tls'
 import { expect, it, onTestFinished } from 'vitest'
-import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/model/http-options.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/core/model/http-options.ts'
+import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 
 it.each([

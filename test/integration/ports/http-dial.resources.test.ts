@@ -4,9 +4,9 @@ import { createServer, Socket, type AddressInfo, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
-import { race } from '../../../src/ports/node/net/dial.ts'
-import { hostLookup, type HostLookup } from '../../../src/ports/node/net/lookup.ts'
-import { nodeResolver } from '../../../src/ports/node/resolver.ts'
+import { race } from '../../../src/core/ports/node/net/dial.ts'
+import { hostLookup, type HostLookup } from '../../../src/core/ports/node/net/lookup.ts'
+import { nodeResolver } from '../../../src/core/ports/node/resolver.ts'
 import { dnsServer, type DnsAnswer, type DnsServer } from '../../support/discovery/dns-server.ts'
 
 describe('addresses of one name', () => {

@@ -15,15 +15,15 @@ import {
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { isUnsent } from '../../../src/ports/http-request.ts'
+import { isUnsent } from '../../../src/core/ports/http-request.ts'
 import {
   defaultTlsOptions,
   defaultHttpClientOptions,
   type HttpClientOptions,
   type OAuth2Options,
-} from '../../../src/model/http-options.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
-import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
+} from '../../../src/core/model/http-options.ts'
+import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
+import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/core/ports/http.ts'
 import {
   caCertificate,
   clientCertificate,

@@ -5,7 +5,7 @@ import { Worker } from 'node:worker_threads'
 import { expect, it, onTestFinished } from 'vitest'
 import { clientTls, peerCredentials } from '../../../cluster/nats/managed/certificates.ts'
 import { newSecret } from '../../../cluster/nats/managed/secret.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
 
 /** Responds with the client's port at once, and never reads a large body. */
 const serverSource = `

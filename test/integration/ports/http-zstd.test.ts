@@ -3,10 +3,10 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import { BodyBuffer } from '../../../src/ports/body-buffer.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
-import { decompressZstd } from '../../../src/ports/node/http/zstd.ts'
+import { defaultHttpClientOptions } from '../../../src/core/model/http-options.ts'
+import { BodyBuffer } from '../../../src/core/ports/body-buffer.ts'
+import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
+import { decompressZstd } from '../../../src/core/ports/node/http/zstd.ts'
 
 it.each([
   ['gzip', gzipSync],

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { nodeKafkaProducer } from '../../../src/ports/node/kafka.ts'
+import { nodeKafkaProducer } from '../../../src/core/ports/node/kafka.ts'
 import { freePort } from '../../support/processes.ts'
 
 function producerOf(brokers: string[], timeoutMs?: number) {

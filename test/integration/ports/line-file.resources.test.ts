@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { closeSync, constants, openSync, readFileSync, readSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it, vi } from 'vitest'
-import { openLineFile } from '../../../src/ports/node/line-file.ts'
+import { openLineFile } from '../../../src/core/ports/node/line-file.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
 const home = temporaryDirectory()

@@ -18,7 +18,7 @@ const answers = (answer: number): string => built(`exports.answer=()=>${answer};
 
 /** Loads the file in a new process. @returns what its `answer` returns. */
 function run(keepWhen?: string, flags: readonly string[] = [], first = ''): string {
-  const loader = pathToFileURL(join(root, 'src/ports/node/load-built.js')).href
+  const loader = pathToFileURL(join(root, 'src/core/ports/node/load-built.js')).href
   const script = `${first};const {loadProgram}=await import(${JSON.stringify(loader)});
     console.log(await (await loadProgram(${JSON.stringify(pathToFileURL(file).href)})).answer())`
   return execFileSync(node, [...flags, '--input-type=module', '-e', script], {
@@ -52,7 +52,7 @@ it('keeps the code of a process that ends before its time, and none where that i
 })
 
 it('takes it in a light process, though the program sets flags with its own copy of them', () => {
-  const heapFlags = pathToFileURL(join(root, 'src/ports/node/heap-flags.js')).href
+  const heapFlags = pathToFileURL(join(root, 'src/core/ports/node/heap-flags.js')).href
   writeFileSync(
     file,
     built(

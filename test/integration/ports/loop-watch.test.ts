@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest'
-import { noteWork } from '../../../src/base/work.ts'
-import { LoopWatch } from '../../../src/ports/node/loop-watch.ts'
+import { noteWork } from '../../../src/core/base/work.ts'
+import { LoopWatch } from '../../../src/core/ports/node/loop-watch.ts'
 
 afterEach(() => new LoopWatch({}).stop())
 

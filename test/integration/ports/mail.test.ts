@@ -4,9 +4,9 @@ import { createServer } from 'node:net'
 import { SMTPServer } from 'smtp-server'
 import type { SMTPServerOptions } from 'smtp-server'
 import { afterEach, expect, it } from 'vitest'
-import { Cancel } from '../../../src/base/cancel.ts'
-import type { Mail, MailServer, OutgoingMail } from '../../../src/ports/mail.ts'
-import { nodeMail } from '../../../src/ports/node/mail.ts'
+import { Cancel } from '../../../src/core/base/cancel.ts'
+import type { Mail, MailServer, OutgoingMail } from '../../../src/core/ports/mail.ts'
+import { nodeMail } from '../../../src/core/ports/node/mail.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 
 type Received = { from: string; to: string[]; secure: boolean; login: string; text: string }

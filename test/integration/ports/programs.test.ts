@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { nodePrograms } from '../../../src/ports/node/programs.ts'
+import { nodePrograms } from '../../../src/core/ports/node/programs.ts'
 
 const run = (script: string, timeoutMs: number) =>
   nodePrograms().run({ command: 'sh', args: ['-c', script], environment: { WORD: 'token' }, timeoutMs })

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { replaceFile } from '../../../src/ports/disk.ts'
-import { nodeDisk } from '../../../src/ports/node/disk.ts'
+import { replaceFile } from '../../../src/core/ports/disk.ts'
+import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
 
 it('replaces a file whose path has no directory', () => {
   const before = process.cwd()

@@ -3,8 +3,8 @@ import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import os from 'node:os'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { race } from '../../../src/ports/node/net/dial.ts'
-import { nodeSockets } from '../../../src/ports/node/sockets.ts'
+import { race } from '../../../src/core/ports/node/net/dial.ts'
+import { nodeSockets } from '../../../src/core/ports/node/sockets.ts'
 
 it.each(['localhost', '127.0.0.1'])('connecting to an invalid port of %s is an expected error', async (host) => {
   await expect(nodeSockets().connect({ host, port: 99_999, timeoutMs: 30_000 })).rejects.toMatchObject({

@@ -1,6 +1,6 @@
 // Finds all secrets and URLs in the schema of a file, and makes small files that have a marker in one of them.
-import { Secret } from '../../../src/base/secret.ts'
-import { DumpMap } from '../../../src/schema/dump.ts'
+import { Secret } from '../../../src/core/base/secret.ts'
+import { DumpMap } from '../../../src/core/schema/dump.ts'
 
 const names: string[] = []
 /** A marker is a UUID, because some secrets must be one. Its end identifies the setting. */

@@ -2,11 +2,11 @@
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { parseRuleFile } from '../../../src/config/rule-files.ts'
-import { labelsFromObject, printLabels, withoutLabels } from '../../../src/model/labels.ts'
+import { labelsFromObject, printLabels, withoutLabels } from '../../../src/core/model/labels.ts'
 import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
 import { allFeatures, stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
-import { readExpression } from '../../../src/rules/expression.ts'
+import { readExpression } from '../../../src/alerting/rules/expression.ts'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 
 const features = { ...stableFeatures, experimentalFunctions: allFeatures.experimentalFunctions }

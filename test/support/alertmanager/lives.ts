@@ -4,8 +4,8 @@
 //
 //   0 s ─ start ─ 15 s ─ alerts fire, are silenced, resolve ─ 150 s ─ quiet ─▶ 340 s: judged
 //                        faults 20–60 s ───▶ 120–180 s, healed
-import { seededRng } from '../../../src/base/rng.ts'
-import { equals } from '../../../src/model/matcher.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { equals } from '../../../src/core/model/matcher.ts'
 import { AlertmanagerCluster, type AlertStatus, type Call, type ClusterMember, type Mistake } from './cluster.ts'
 import { draft } from './shared-state.ts'
 

@@ -1,6 +1,6 @@
-import type { Notification, NotifiedAlert } from '../../../src/alerting/notification.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { parseMoment, zeroMoment } from '../../../src/model/moment.ts'
+import type { Notification, NotifiedAlert } from '../../../src/alerting/alertmanager/notification.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
+import { parseMoment, zeroMoment } from '../../../src/core/model/moment.ts'
 
 type Written = {
   status?: 'firing' | 'resolved'

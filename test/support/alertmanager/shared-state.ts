@@ -1,13 +1,13 @@
 // Stores of an Alertmanager's shared state on a simulated clock and disk.
-import { silentLogger, type Logger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { NotificationStore } from '../../../src/alerting/notification-log.ts'
-import type { Notification, SilenceDraft } from '../../../src/alerting/shared-state.ts'
-import { SilenceStore, type SilenceOptions } from '../../../src/alerting/silences.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
-import type { Disk } from '../../../src/ports/disk.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { silentLogger, type Logger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
+import { NotificationStore } from '../../../src/alerting/alertmanager/notification-log.ts'
+import type { Notification, SilenceDraft } from '../../../src/alerting/alertmanager/shared-state.ts'
+import { SilenceStore, type SilenceOptions } from '../../../src/alerting/alertmanager/silences.ts'
+import { equals } from '../../../src/core/model/matcher.ts'
+import type { Clock } from '../../../src/core/ports/clock.ts'
+import type { Disk } from '../../../src/core/ports/disk.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
 
 export const hourMs = 3_600_000
 

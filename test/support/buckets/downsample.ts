@@ -1,9 +1,9 @@
 // Downsampled chunks as Thanos' compactor writes them, for tests. Source: thanos pkg/compact/downsample/downsample.go,
 // DownsampleRaw.
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { downsampledEncoding } from '../../../src/history/downsampling/downsampled.ts'
-import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
-import { encodeXor } from '../../../src/tsdb/chunks/xor.ts'
+import { ByteWriter } from '../../../src/core/base/bytes.ts'
+import { downsampledEncoding } from '../../../src/storage/bucket/downsampling/downsampled.ts'
+import type { ChunkData } from '../../../src/storage/tsdb/chunks/encode.ts'
+import { encodeXor } from '../../../src/storage/tsdb/chunks/xor.ts'
 
 type Points = (readonly [time: number, value: number])[]
 export type DownsampledParts = Readonly<

@@ -1,7 +1,7 @@
 // Google Cloud Storage on the simulated network: its XML API is S3's, with tokens, and with checksums under a name of
 // its own.
-import { crc32c } from '../../../src/base/crc32c.ts'
-import type { HostHandler } from '../../../src/ports/simulated/http.ts'
+import { crc32c } from '../../../src/core/base/crc32c.ts'
+import type { HostHandler } from '../../../src/core/ports/simulated/http.ts'
 import { s3Host } from './s3-host.ts'
 
 /** @param token that requests must have. */

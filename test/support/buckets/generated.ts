@@ -1,14 +1,14 @@
 // A bucket of counters whose samples follow from a formula, so that benchmarks can check answers without trusting any
 // reader. Run as a program, it writes the bucket to a directory: node test/support/buckets/generated.ts DIRECTORY
 // [DAYS] [SERIES] [BLOCK_HOURS]
-import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { uploadBlock } from '../../../src/history/blocks/upload.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { nodeDisk } from '../../../src/ports/node/disk.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
-import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
+import { DirectoryBucket } from '../../../src/storage/bucket/clients/directory.ts'
+import { uploadBlock } from '../../../src/storage/bucket/blocks/upload.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
+import { SampleColumns } from '../../../src/core/model/samples.ts'
+import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
+import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
+import { BlockWriter } from '../../../src/storage/tsdb/block/writer.ts'
+import { encodeChunks } from '../../../src/storage/tsdb/chunks/encode.ts'
 
 const hourMs = 3_600_000
 /** 2025-07-31, a multiple of two weeks, which is the range of the largest blocks. */

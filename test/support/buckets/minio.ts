@@ -1,10 +1,10 @@
 // A real S3 server for tests, on a free port of loopback, with its data in a temporary directory.
 // MINIO=… names another program than the one on PATH.
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { signRequest } from '../../../src/base/aws/sigv4.ts'
-import { hexOf, sha256 } from '../../../src/base/digests.ts'
-import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/model/http-options.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { signRequest } from '../../../src/core/base/aws/sigv4.ts'
+import { hexOf, sha256 } from '../../../src/core/base/digests.ts'
+import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/core/model/http-options.ts'
+import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
 import { serverCertificate, serverKey } from '../certificates.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../processes.ts'
 

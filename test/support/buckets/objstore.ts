@@ -1,11 +1,11 @@
 // Buckets for tests: in S3's protocol on a simulated network, or on a real server that the test has started.
-import type { BucketPorts } from '../../../src/history/buckets/requests.ts'
-import type { Bucket } from '../../../src/history/buckets/bucket.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
-import type { Disk } from '../../../src/ports/disk.ts'
-import type { Http } from '../../../src/ports/http.ts'
-import { nodeKeys } from '../../../src/ports/node/keys.ts'
-import { objstoreConfigOf, openBucket } from '../../../src/history/buckets/open.ts'
+import type { BucketPorts } from '../../../src/storage/bucket/clients/requests.ts'
+import type { Bucket } from '../../../src/storage/bucket/clients/bucket.ts'
+import type { Clock } from '../../../src/core/ports/clock.ts'
+import type { Disk } from '../../../src/core/ports/disk.ts'
+import type { Http } from '../../../src/core/ports/http.ts'
+import { nodeKeys } from '../../../src/core/ports/node/keys.ts'
+import { objstoreConfigOf, openBucket } from '../../../src/storage/bucket/clients/open.ts'
 import { azuriteAccount, azuriteKey } from './azurite.ts'
 
 export const s3Yaml = (endpoint: string, key = 'key', secret = 'secret', prefix = ''): string =>

@@ -1,6 +1,6 @@
 // Oracle's object storage on the simulated network, as far as buckets ask for it: the namespace, pages of a list,
 // ranges, uploads in parts.
-import type { HostHandler, ServedResponse } from '../../../src/ports/simulated/http.ts'
+import type { HostHandler, ServedResponse } from '../../../src/core/ports/simulated/http.ts'
 
 const pageObjects = 10
 

@@ -1,7 +1,7 @@
 // S3 on the simulated network, as far as buckets ask for it: signed requests, pages of a list, ranges, uploads in
 // parts.
-import { md5 } from '../../../src/base/digests.ts'
-import type { HostHandler, ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
+import { md5 } from '../../../src/core/base/digests.ts'
+import type { HostHandler, ServedResponse, ServedRequest } from '../../../src/core/ports/simulated/http.ts'
 
 export type S3Host = Readonly<{
   objects: Map<string, Uint8Array>

@@ -1,11 +1,11 @@
 // Several single servers that share buckets, each with the samples that it must return. For
 // test/sim/bucket-storages-model.test.ts.
-import { Cancel } from '../../../src/base/cancel.ts'
-import { withPatches } from '../../../src/history/blocks/patches.ts'
-import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { CatalogReader } from '../../../src/history/catalog.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { equals } from '../../../src/model/matcher.ts'
+import { Cancel } from '../../../src/core/base/cancel.ts'
+import { withPatches } from '../../../src/storage/bucket/blocks/patches.ts'
+import { DirectoryBucket } from '../../../src/storage/bucket/clients/directory.ts'
+import { CatalogReader } from '../../../src/storage/bucket/catalog.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
+import { equals } from '../../../src/core/model/matcher.ts'
 import { HiveBucket } from '../hive/bucket.ts'
 import { openSeries } from '../storage/model.ts'
 import { smallWorld } from '../storage/world.ts'

@@ -1,7 +1,7 @@
 // OpenStack's object storage on the simulated network, with the services that give tokens, as far as buckets ask for
 // them.
-import { hexOf, md5 } from '../../../src/base/digests.ts'
-import type { HostHandler, ServedResponse } from '../../../src/ports/simulated/http.ts'
+import { hexOf, md5 } from '../../../src/core/base/digests.ts'
+import type { HostHandler, ServedResponse } from '../../../src/core/ports/simulated/http.ts'
 
 const token = 'good'
 const pageObjects = 10

@@ -1,6 +1,6 @@
 // Edits of dashboards, and what they do to a text.
-import { dashboardOf } from '../../../src/dashboards/dashboard.ts'
-import { dashboardIn, edited } from '../../../src/dashboards/editing/edits.ts'
+import { dashboardOf } from '../../../src/web/dashboards/dashboard.ts'
+import { dashboardIn, edited } from '../../../src/web/dashboards/editing/edits.ts'
 
 export const edit = (text, ...edits) => edited({ text, edits, path: '' }).text
 export const opened = (text) => dashboardOf(dashboardIn(text), { uid: 'x', folder: '', isOwn: false, readOnly: '' })

@@ -1,8 +1,8 @@
 // Grafana's own library, and conversions between its frames and ours.
 import { createRequire } from 'node:module'
-import { dashboardOf } from '../../../src/dashboards/dashboard.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import { framesOf } from '../../../src/ui/dashboard/frames.ts'
+import { dashboardOf } from '../../../src/web/dashboards/dashboard.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
+import { framesOf } from '../../../src/web/ui/dashboard/frames.ts'
 
 // Its ES modules need a bundler
 export const grafana = createRequire(import.meta.url)('@grafana/data')

@@ -7,7 +7,7 @@ import { createServer, type Server } from 'node:http'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect } from 'vitest'
-import type { ServedRequest } from '../../../src/ports/simulated/http.ts'
+import type { ServedRequest } from '../../../src/core/ports/simulated/http.ts'
 import type { Example } from './examples.ts'
 import { temporaryDirectory } from '../processes.ts'
 

@@ -1,5 +1,5 @@
-import type { Disk } from '../../../src/ports/disk.ts'
-import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
+import type { Disk } from '../../../src/core/ports/disk.ts'
+import type { SimulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 /**
  * While `isHolding`, each `writeSynced` waits until the test lets it run. Affects the files that are opened from now

@@ -1,6 +1,6 @@
 // A place is a line of the source that has the system do something with a certain kind of file, or connect to a certain
 // service.
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 
 /** Code that only passes a request on. The place is its caller. */
 const passesOn =

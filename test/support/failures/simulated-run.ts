@@ -1,6 +1,6 @@
 // Runs a hive in virtual time, through everything that makes it use its disks, and judges it by the simulator's
 // guarantees. A run is a function of its seed, so the number of a disk operation identifies it.
-import { diskError } from '../../../src/ports/node/disk.ts'
+import { diskError } from '../../../src/core/ports/node/disk.ts'
 import { liveHive } from '../../../src/simulation/hive-life.ts'
 import { honest } from '../../../src/simulation/mistakes.ts'
 import { parseScript } from '../../../src/simulation/script.ts'

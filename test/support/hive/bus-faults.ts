@@ -1,7 +1,7 @@
 // Injects random faults into the simulated NATS, one after another and drawn from a seed: a disconnected node, streams
 // without a leader, a complete outage, or a full stream.
-import type { Rng } from '../../../src/base/rng.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
+import type { Clock } from '../../../src/core/ports/clock.ts'
 import type { SimulatedNats } from '../../../cluster/simulated/nats.ts'
 
 export type Troubles = Readonly<{

@@ -1,9 +1,9 @@
 // What bad sectors and careless people do to the files of a replica.
 import { filesBelow } from '../../../src/replication/replicas/replica-fetcher.ts'
-import { isBlockOf, shardDirectory } from '../../../src/storage/shared/shard-files.ts'
-import type { Rng } from '../../../src/base/rng.ts'
-import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { blockNames } from '../../../src/tsdb/block/directory.ts'
+import { isBlockOf, shardDirectory } from '../../../src/storage/shards/shared/shard-files.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
+import type { SimulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { blockNames } from '../../../src/storage/tsdb/block/directory.ts'
 import type { HiveWorld } from '../../../src/simulation/hive-world.ts'
 
 /** Damages any file of a node's replica, unless that may be the only good one. Returns whether it did. */

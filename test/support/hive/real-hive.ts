@@ -3,7 +3,7 @@
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { startNats } from '../nats/server.ts'
 import { freePort, Process, until } from '../processes.ts'
 import { compressed, encodeV1 } from '../remote-write.ts'

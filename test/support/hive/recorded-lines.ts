@@ -1,5 +1,5 @@
 // A logger that keeps its lines, for tests of when and how often an operator is notified.
-import type { Logger } from '../../../src/base/logger.ts'
+import type { Logger } from '../../../src/core/base/logger.ts'
 
 export function recordingLogger(): Logger & { lines: Record<string, unknown>[] } {
   const lines = []

@@ -1,5 +1,5 @@
 // A simulated hive without faults, whose clients write and read.
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { calm } from '../../../src/simulation/faults.ts'
 import { HiveWorld } from '../../../src/simulation/hive-world.ts'
 import { Workload } from '../../../src/simulation/workload.ts'

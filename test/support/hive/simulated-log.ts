@@ -1,7 +1,7 @@
 // A log with random faults, drawn from a seed: appends that are stored but reported as ambiguous, appends that are
 // refused, and slow ones. The simulated disk below the embedded log adds torn writes and lost syncs.
-import type { Rng } from '../../../src/base/rng.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
+import type { Clock } from '../../../src/core/ports/clock.ts'
 import type { Log } from '../../../cluster/ports.ts'
 
 /** Probabilities for each append, and the range of the delay before it. */

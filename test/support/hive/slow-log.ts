@@ -1,8 +1,8 @@
 // A log on a simulated disk whose changes take virtual time, so that a test can see what happens before they end.
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import type { Clock } from '../../../src/core/ports/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 
 /** Appends and closing take 10 ms, and trimming 20 ms. While `refusal` is set, appends end with that outcome. */
 export async function slowLog(clock: Clock) {

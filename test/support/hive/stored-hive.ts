@@ -1,17 +1,17 @@
 // A simulated hive beside a plain Map of what it should contain. Samples are dated in the past, so that seconds of
 // virtual time give many blocks.
-import { Gaps } from '../../../src/storage/shared/gaps.ts'
-import { operations } from '../../../src/storage/shared/operations.ts'
-import { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
-import { isBlockOf } from '../../../src/storage/shared/shard-files.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { Gaps } from '../../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../../src/storage/shards/shared/operations.ts'
+import { repairOperations } from '../../../src/storage/shards/shared/repair-operations.ts'
+import { isBlockOf } from '../../../src/storage/shards/shared/shard-files.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { calm } from '../../../src/simulation/faults.ts'
 import { HiveWorld } from '../../../src/simulation/hive-world.ts'
 import { Admin } from '../../../src/server/prometheus/admin.ts'
-import { blockNames } from '../../../src/tsdb/block/directory.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
+import { blockNames } from '../../../src/storage/tsdb/block/directory.ts'
+import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
 
 export const windowMs = 240_000
 const stepMs = 10_000

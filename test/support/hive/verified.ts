@@ -1,4 +1,4 @@
-import { every } from '../../../src/ports/clock.ts'
+import { every } from '../../../src/core/ports/clock.ts'
 
 /** For tests of nodes without a storage: lists a node's replicas as verified whenever the planner asks for that. */
 export function verifyOnRequest(node, clock) {

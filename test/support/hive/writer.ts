@@ -1,18 +1,18 @@
 // A node's HiveLog on a simulated disk, and a NATS whose responses a test controls.
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { announcementBytesOf, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { encodeLabels } from '../../../src/model/label-bytes.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { ByteWriter } from '../../../src/core/base/bytes.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { encodeLabels } from '../../../src/core/model/label-bytes.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { SpooledSeries } from '../../../src/replication/spooling/spooled-series.ts'
 import { HiveLog } from '../../../src/replication/writing/hive-log.ts'
 import { LogStatus } from '../../../src/replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../../src/replication/writing/received-records.ts'
-import { OpenSeries } from '../../../src/storage/main/open-series.ts'
-import { assert } from '../../../src/base/assert.ts'
+import { OpenSeries } from '../../../src/storage/shards/main/open-series.ts'
+import { assert } from '../../../src/core/base/assert.ts'
 
 /** Fails the test where a node would only report the bug. */
 export const strictInvariants = {

@@ -12,7 +12,7 @@ import { dataOf, NodeService, type CommandDependencies } from '../../../src/cli/
 import { pull } from '../../../src/cli/join/pull.ts'
 import { flagsOf } from '../../../src/cli/join/service-flags.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
-import type { Host } from '../../../src/ports/host.ts'
+import type { Host } from '../../../src/core/ports/host.ts'
 import { nodeOptionsOf } from '../../../src/server/hive/managed/node-options.ts'
 import { PeerPort } from '../../../cluster/nats/managed/peer-port.ts'
 import { configFilesBelow, readConfiguration } from '../../../src/server/hive/managed/service-files.ts'

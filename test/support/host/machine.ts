@@ -6,8 +6,8 @@ import { dirname } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
 import { toolPorts } from '../../../src/cli/tool/tool-io.ts'
-import type { Disk } from '../../../src/ports/disk.ts'
-import type { Host } from '../../../src/ports/host.ts'
+import type { Disk } from '../../../src/core/ports/disk.ts'
+import type { Host } from '../../../src/core/ports/host.ts'
 import { FakeSystemd } from './systemd.ts'
 
 export type FakeMachine = ReturnType<typeof fakeMachine>

@@ -2,10 +2,10 @@
 // would, and runs a function of the test in place of each service's program.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../src/core/base/errors.ts'
 import { serviceArguments } from '../../../src/cli/init/local-service.ts'
-import { readAssignments } from '../../../src/ports/node/systemd.ts'
-import type { Account, MainProcess, Systemd } from '../../../src/ports/systemd.ts'
+import { readAssignments } from '../../../src/core/ports/node/systemd.ts'
+import type { Account, MainProcess, Systemd } from '../../../src/core/ports/systemd.ts'
 
 type Stop = () => Promise<void> | void
 /** Starts a service, and returns the function that stops it. If it throws, the unit has failed. */

@@ -1,8 +1,8 @@
 // A small Kubernetes API server on the simulated network: lists in pages, watches with bookmarks, versions that it
 // forgets, connections that break.
-import { parseSelector } from '../../../src/monitors/selector-text.ts'
-import { selects } from '../../../src/monitors/selector.ts'
-import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
+import { parseSelector } from '../../../src/config/operator/selector-text.ts'
+import { selects } from '../../../src/config/operator/selector.ts'
+import type { ServedResponse, ServedRequest } from '../../../src/core/ports/simulated/http.ts'
 
 export type KubernetesObject = {
   metadata: {

@@ -1,7 +1,7 @@
 // A Kubernetes API server on a port of its own, for whole programs; and the kubeconfig that leads there.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { ServedResponse } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse } from '../../../src/core/ports/simulated/http.ts'
 import type { KubernetesApi } from './api.ts'
 
 export type ServedApi = Readonly<{ url: string; kubeconfig: string; close: () => Promise<void> }>

@@ -3,8 +3,8 @@ import type { channels, Channel } from '../../../protocols/bus/control.ts'
 import type { PeerFailure, PeerRequest } from '../../../protocols/bus/peer-message.ts'
 import type { OlderResponses, PeerResponses } from '../../../protocols/bus/peer-responses.ts'
 import type { documentSubjects, subjects } from '../../../protocols/bus/subjects.ts'
-import type { Operation, operations } from '../../../src/storage/shared/operations.ts'
-import type { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
+import type { Operation, operations } from '../../../src/storage/shards/shared/operations.ts'
+import type { repairOperations } from '../../../src/storage/shards/shared/repair-operations.ts'
 
 type TypesOf<Subject> = Subject extends { types: infer Types }
   ? Types

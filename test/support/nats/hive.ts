@@ -1,8 +1,8 @@
 // Nodes of a hive on real nats-servers.
 import type { NatsOptions } from '../../../cluster/nats/options.ts'
 import { openNatsHive } from '../../../cluster/nats/hive.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { nodeClock } from '../../../src/core/ports/node/clock.ts'
 import type { NatsServers } from './server.ts'
 
 let hives = 0

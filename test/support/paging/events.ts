@@ -1,5 +1,5 @@
 // The events of the paging simulation: what each does to a site, and which allowances it earns.
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import type { Edits, Span } from './rules.ts'
 import type { Site } from './site.ts'
 

@@ -1,7 +1,7 @@
 // Records of incidents for tests.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { encodeFrame, type IncidentRecord, type RecordedEvent } from '../../../protocols/bus/incident-records.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
 
 export function pageEvent(atMs: number, changes: object = {}): RecordedEvent {
   const fields = {

@@ -1,5 +1,5 @@
 // Draws a run of the paging simulation from a seed: the site, the outages of its hosts, and the events that disturb it.
-import { seededRng, type Rng } from '../../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../../src/core/base/rng.ts'
 import { eventKinds, type PagingEvent } from './events.ts'
 import { causes, modelsOf, type Outages, type Span } from './rules.ts'
 

@@ -1,10 +1,10 @@
 // Checks at every slot that each series of a complete result is a pending or firing alert. The reference is a plain
 // instant query through the API's entry point, which begins just before the rule's own query.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { labelsToObject } from '../../../src/model/labels.ts'
-import { QueryService } from '../../../src/query/query-service.ts'
-import { GroupState } from '../../../src/rules/group.ts'
+import { Cancel } from '../../../src/core/base/cancel.ts'
+import { labelsToObject } from '../../../src/core/model/labels.ts'
+import { QueryService } from '../../../src/storage/query/query-service.ts'
+import { GroupState } from '../../../src/alerting/rules/group.ts'
 import { Deadlines, latencyMs } from './deadlines.ts'
 import type { Problem } from './judge.ts'
 import type { PagingPlan } from './plan.ts'

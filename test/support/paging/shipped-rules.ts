@@ -2,9 +2,9 @@
 // There is no model of these rules, so their alerts page nobody, and only results.ts judges them.
 import { readdirSync, readFileSync } from 'node:fs'
 import { parse } from 'yaml'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { machineRules, siteRules } from '../../../src/cli/init/starter-rules.ts'
-import { readExpression, selectorsOf } from '../../../src/rules/expression.ts'
+import { readExpression, selectorsOf } from '../../../src/alerting/rules/expression.ts'
 import { unroutedLabels, type Job } from './site.ts'
 
 const folder = new URL('../../../charts/promhive/rules/', import.meta.url)

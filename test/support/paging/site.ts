@@ -1,7 +1,7 @@
 // An installation in virtual time as its operator sees it: a lone server or a hive, with default flags, its files, and
 // a pager. Tests that use it judge only what reaches the pager and what queries return.
-import { Cancel } from '../../../src/base/cancel.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { Cancel } from '../../../src/core/base/cancel.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { alertmanagerConfigurationOf, configurationOf } from '../../../src/simulation/configuration.ts'
 import { calm } from '../../../src/simulation/faults.ts'
 import { HiveWorld } from '../../../src/simulation/hive-world.ts'

@@ -1,6 +1,6 @@
 // Random series and well-typed queries for the differential test, all from one seed.
 
-import type { Rng } from '../../../src/base/rng.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
 import type { SimpleSample, SimpleSeries } from './simple.ts'
 
 export const dataStartMs = 1_700_000_000_000

@@ -1,5 +1,5 @@
 // Random native histograms on the wire, and queries over them, for comparing with a real Prometheus. All from one seed.
-import type { Rng } from '../../../src/base/rng.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
 import { dataMinutes, dataStartMs } from './cases.ts'
 import type { WireHistogramFields, WireLabel } from '../remote-write.ts'
 

@@ -1,8 +1,8 @@
 // Results of queries as tests want them: of several shards in one thread, and as JSON.
-import { JsonBytes } from '../../../src/model/json-bytes.ts'
+import { JsonBytes } from '../../../src/core/model/json-bytes.ts'
 import { Evaluation, packLeafResult, runLeaf, unpackLeafResult } from '../../../src/promql/engine.ts'
 import { queryValueSteps } from '../../../src/promql/result-json.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
 
 /**
  * What a coordinator does with shards: each source has its own series, and leaf results are packed as for another

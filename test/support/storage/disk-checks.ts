@@ -1,6 +1,6 @@
 // Checks for code that writes to a simulated disk: what a crash would leave, and which files stay open.
-import { seededRng } from '../../../src/base/rng.ts'
-import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import type { SimulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 
 /**
  * Copies of a disk after the two worst crashes. Both lose all unsynced bytes; the first loses all unsynced names, the

@@ -4,16 +4,16 @@ import {
   type FromWorker,
   type ToWorker,
   type WorkerRecord,
-} from '../../../src/storage/shared/worker-protocol.ts'
-import type { SeriesColumns } from '../../../src/storage/shared/operations.ts'
+} from '../../../src/storage/shards/shared/worker-protocol.ts'
+import type { SeriesColumns } from '../../../src/storage/shards/shared/operations.ts'
 import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { labelBytes } from '../../../src/core/model/label-bytes.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
 import { everything } from './model.ts'
 import { smallWorld } from './world.ts'
 

@@ -1,7 +1,7 @@
 // What the two servers of an HA pair send when they scrape one target: each at its own offset, with scrapes that take
 // some time, and with queues that flush at intervals. All series of the target are counters whose value is the time at
 // which it was read.
-import type { Rng } from '../../../src/base/rng.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
 
 export type Fault = Readonly<{
   replica: number

@@ -1,11 +1,11 @@
 // One run of the whole storage of a machine that stops at an operation of its disk, and of what comes after.
 import { expect, it } from 'vitest'
-import { seededRng, type Rng } from '../../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../../src/core/base/rng.ts'
 import { storageMetrics } from '../../../src/server/storage/storage-metrics.ts'
 import type { Storage } from '../../../src/server/storage/storage.ts'
 import { openSeries, readAll, StorageModel } from './model.ts'
-import { simulatedDisk, type DiskOperation, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { operations } from '../../../src/storage/shared/operations.ts'
+import { simulatedDisk, type DiskOperation, type SimulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { operations } from '../../../src/storage/shards/shared/operations.ts'
 import { resize, smallWorld, StorageWorld } from './world.ts'
 
 const baseMs = 1_699_999_800_000

@@ -1,8 +1,8 @@
 // What a storage must answer: every sample that was sent, whether it was acknowledged, and what was deleted.
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
 import type { Storage } from '../../../src/server/storage/storage.ts'
-import { operations } from '../../../src/storage/shared/operations.ts'
+import { operations } from '../../../src/storage/shards/shared/operations.ts'
 import type { StorageWorld } from './world.ts'
 
 export const everything = {

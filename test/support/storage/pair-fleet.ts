@@ -1,7 +1,7 @@
 // What the two servers of an HA pair send of a fleet of pods. Each has its own scrape offsets, and divides its series
 // among queues that flush at different times. Pods come and go, and change their version.
-import type { Rng } from '../../../src/base/rng.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
 import { compressed, encodeV1, withStaleMarkers } from '../remote-write.ts'
 import type { Fault } from './ha-pair.ts'
 

@@ -5,9 +5,9 @@
 //   wbl            late samples, in part those of the late chunk                       wal/4         a series more, a deletion, fragments of a long record
 import { zstdCompressSync } from 'node:zlib'
 import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
-import type { Rng } from '../../../src/base/rng.ts'
-import type { Labels } from '../../../src/model/labels.ts'
-import type { Disk } from '../../../src/ports/disk.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
+import type { Labels } from '../../../src/core/model/labels.ts'
+import type { Disk } from '../../../src/core/ports/disk.ts'
 import { StorageModel } from './model.ts'
 import { xorChunks } from '../tsdb/blocks.ts'
 import { deletionRecord, headChunksFile, logSegment, samplesRecord, seriesRecord } from '../tsdb/prometheus-log.ts'

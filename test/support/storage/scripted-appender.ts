@@ -1,10 +1,10 @@
 // An appender in virtual time, whose test decides how the log responds and when the shards ack.
 import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import type { AppenderOptions } from '../../../src/storage/main/appender-options.ts'
-import { LogAppender } from '../../../src/storage/main/appender.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import type { AppenderOptions } from '../../../src/storage/shards/main/appender-options.ts'
+import { LogAppender } from '../../../src/storage/shards/main/appender.ts'
 
 export function scriptedAppender(options: Partial<AppenderOptions> = {}) {
   const clock = simulatedClock(1e9, afterPromises)

@@ -1,4 +1,4 @@
-import { nextTurn } from '../../../src/ports/node/turn.ts'
+import { nextTurn } from '../../../src/core/ports/node/turn.ts'
 
 /** Whether a promise settles without help from a timer, from I/O or from the test. */
 export function hasSettled(promise: Promise<unknown>): Promise<boolean> {

@@ -2,7 +2,7 @@
 import { encodeFrame } from '../../../protocols/bus/incident-records.ts'
 import { encodeEntry, packRecord } from '../../../protocols/bus/rule-records.ts'
 import { printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
-import { putClaim } from '../../../src/history/identity/claims.ts'
+import { putClaim } from '../../../src/storage/bucket/identity/claims.ts'
 
 const atMs = 1_700_000_000_000
 const labels = ['alertname', 'Down']

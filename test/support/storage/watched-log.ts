@@ -1,9 +1,9 @@
 // The embedded log on a simulated disk whose reads are counted, and whose asynchronous operations a test can hold open.
 import { openEmbeddedLog, type EmbeddedLog, type EmbeddedLogOptions } from '../../../cluster/embedded/log.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import type { Disk, DiskFile } from '../../../src/ports/disk.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import type { Disk, DiskFile } from '../../../src/core/ports/disk.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 
 type Operation = 'writeSynced' | 'sync' | 'syncNames'
 

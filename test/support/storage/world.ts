@@ -1,15 +1,15 @@
 // The storage of one machine on a simulated disk and a virtual clock: opened, stopped at any operation of the disk,
 // opened again.
-import { silentLogger, type Logger } from '../../../src/base/logger.ts'
+import { silentLogger, type Logger } from '../../../src/core/base/logger.ts'
 import { startWorker } from '../../../actors/storage-shard/worker.ts'
-import type { WorkerSetup } from '../../../src/storage/shared/worker-protocol.ts'
+import type { WorkerSetup } from '../../../src/storage/shards/shared/worker-protocol.ts'
 import type { WorldOptions } from '../../../src/simulation/small-storage.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
-import { resizeWorkers } from '../../../src/storage/main/worker-resize.ts'
-import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedCompute } from '../../../src/ports/simulated/compute.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { resizeWorkers } from '../../../src/storage/shards/main/worker-resize.ts'
+import { simulatedClock, type SimulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedCompute } from '../../../src/core/ports/simulated/compute.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
+import type { SimulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 
 export { smallWorld, type WorldOptions } from '../../../src/simulation/small-storage.ts'
 

@@ -1,6 +1,6 @@
 // Hours of samples as remote-write requests, in time order, made quickly enough to age a server in minutes.
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { ByteWriter } from '../../../src/core/base/bytes.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 
 export const hourMs = 3_600_000
 export const intervalMs = 1_000 * Number(process.env['INTERVAL'] ?? 15)

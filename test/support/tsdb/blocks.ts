@@ -1,13 +1,13 @@
 // Blocks for tests: written from plain rows, read back into plain rows.
-import { labelsFromObject, printLabels } from '../../../src/model/labels.ts'
-import { SampleColumns, type SeriesSet } from '../../../src/model/samples.ts'
-import type { Disk } from '../../../src/ports/disk.ts'
-import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
-import { newCompaction, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
-import { encodeXor } from '../../../src/tsdb/chunks/xor.ts'
-import { compareLabels } from '../../../src/model/labels.ts'
+import { labelsFromObject, printLabels } from '../../../src/core/model/labels.ts'
+import { SampleColumns, type SeriesSet } from '../../../src/core/model/samples.ts'
+import type { Disk } from '../../../src/core/ports/disk.ts'
+import type { ChunkData } from '../../../src/storage/tsdb/chunks/encode.ts'
+import { newCompaction, type BlockMeta } from '../../../src/storage/tsdb/block/meta.ts'
+import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
+import { BlockWriter } from '../../../src/storage/tsdb/block/writer.ts'
+import { encodeXor } from '../../../src/storage/tsdb/chunks/xor.ts'
+import { compareLabels } from '../../../src/core/model/labels.ts'
 
 export type Sample = readonly [time: number, value: number]
 export type Row = Readonly<{

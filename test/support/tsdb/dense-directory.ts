@@ -1,13 +1,13 @@
 // Directories with dense blocks, for tests of the ways on which samples leave the storage.
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { markDense } from '../../../src/data-directory/dense-mark.ts'
-import type { Disk } from '../../../src/ports/disk.ts'
-import { deleteBlock } from '../../../src/tsdb/block/directory.ts'
-import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { convertBlock } from '../../../src/tsdb/compact/convert.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
+import { markDense } from '../../../src/storage/data-directory/dense-mark.ts'
+import type { Disk } from '../../../src/core/ports/disk.ts'
+import { deleteBlock } from '../../../src/storage/tsdb/block/directory.ts'
+import type { BlockMeta } from '../../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../../src/storage/tsdb/block/reader.ts'
+import { convertBlock } from '../../../src/storage/tsdb/compact/convert.ts'
 import type { Row, Sample } from './blocks.ts'
 
 /** Replaces a block as a server does. */

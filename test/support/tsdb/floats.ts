@@ -1,7 +1,7 @@
 // Arbitrary runs of float samples, in columns.
 import fc from 'fast-check'
-import type { Head, Outcome } from '../../../src/tsdb/head/head.ts'
-import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
+import type { Head, Outcome } from '../../../src/storage/tsdb/head/head.ts'
+import { staleHigh, staleLow } from '../../../src/core/model/staleness.ts'
 
 /** Every kind of float by its bits: ordinary, NaN payloads, infinities, −0, denormals, the staleness marker. */
 const doubleBits: fc.Arbitrary<[number, number]> = fc.oneof(

@@ -1,8 +1,8 @@
 // Arbitrary native histograms for property tests of chunks and blocks.
 import fc from 'fast-check'
-import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../../src/model/histogram.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { bucketIndices } from '../../../src/tsdb/chunks/histogram-layout.ts'
+import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../../src/core/model/histogram.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
+import { bucketIndices } from '../../../src/storage/tsdb/chunks/histogram-layout.ts'
 
 const spans = fc
   .array(fc.record({ offset: fc.integer({ min: 1, max: 4 }), length: fc.integer({ min: 0, max: 3 }) }), {

@@ -1,6 +1,6 @@
 // A Disk in memory, for tests of what lies on it: whole files can be looked at and damaged.
-import { PromhiveError } from '../../../src/base/errors.ts'
-import type { Disk, DiskFile, DiskLock } from '../../../src/ports/disk.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
+import type { Disk, DiskFile, DiskLock } from '../../../src/core/ports/disk.ts'
 
 export class MemoryDisk implements Disk {
   readonly files = new Map<string, Uint8Array>()

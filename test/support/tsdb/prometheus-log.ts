@@ -1,8 +1,9 @@
-// Writes a Prometheus write-ahead log, for tests of what reads one. Layouts: src/tsdb/wal-import/log.ts and records.ts.
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { crc32c } from '../../../src/base/crc32c.ts'
-import type { Histogram } from '../../../src/model/histogram.ts'
-import type { Labels } from '../../../src/model/labels.ts'
+// Writes a Prometheus write-ahead log, for tests of what reads one. Layouts: src/storage/tsdb/wal-import/log.ts and
+// records.ts.
+import { ByteWriter } from '../../../src/core/base/bytes.ts'
+import { crc32c } from '../../../src/core/base/crc32c.ts'
+import type { Histogram } from '../../../src/core/model/histogram.ts'
+import type { Labels } from '../../../src/core/model/labels.ts'
 
 const pageBytes = 32 << 10
 

@@ -1,11 +1,11 @@
 // Series as plain arrays of text, to compare with what a head or a block returns.
 import { expect } from 'vitest'
-import type { Rng } from '../../../src/base/rng.ts'
-import type { Histogram } from '../../../src/model/histogram.ts'
-import { labelValue, type Labels } from '../../../src/model/labels.ts'
-import type { Matcher } from '../../../src/model/matcher.ts'
-import { SampleColumns, type SeriesSource } from '../../../src/model/samples.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
+import type { Histogram } from '../../../src/core/model/histogram.ts'
+import { labelValue, type Labels } from '../../../src/core/model/labels.ts'
+import type { Matcher } from '../../../src/core/model/matcher.ts'
+import { SampleColumns, type SeriesSource } from '../../../src/core/model/samples.ts'
+import { staleHistogram } from '../../../src/storage/tsdb/chunks/histogram.ts'
 
 /** Samples are text by their time. */
 export type ModelSeries = { labels: Labels; samples: Map<number, string> }

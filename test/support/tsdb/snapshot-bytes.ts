@@ -1,10 +1,10 @@
 // A snapshot in memory, as its file has it.
-import { crc32 } from '../../../src/base/crc32.ts'
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { finishSteps, type Steps } from '../../../src/base/steps.ts'
-import type { Head } from '../../../src/tsdb/head/head.ts'
-import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
-import { encodeSnapshot } from '../../../src/tsdb/head/snapshot-write.ts'
+import { crc32 } from '../../../src/core/base/crc32.ts'
+import { ByteWriter } from '../../../src/core/base/bytes.ts'
+import { finishSteps, type Steps } from '../../../src/core/base/steps.ts'
+import type { Head } from '../../../src/storage/tsdb/head/head.ts'
+import type { ShardState } from '../../../src/storage/tsdb/head/snapshot.ts'
+import { encodeSnapshot } from '../../../src/storage/tsdb/head/snapshot-write.ts'
 
 export function snapshotBytes(head: Head, state: ShardState): Uint8Array {
   return finishSteps(snapshotSteps(head, state))

@@ -1,15 +1,15 @@
 // Writes head snapshots of version 1, which are read and not written any more: the encoder as it was.
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { crc32c } from '../../../src/base/crc32c.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import type { Head } from '../../../src/tsdb/head/head.ts'
+import { ByteWriter } from '../../../src/core/base/bytes.ts'
+import { crc32c } from '../../../src/core/base/crc32c.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
+import type { Head } from '../../../src/storage/tsdb/head/head.ts'
 import {
   snapshotCodec,
   snapshotMagic,
   type LateSnapshot,
   type ShardState,
   type SnapshotMeta,
-} from '../../../src/tsdb/head/snapshot.ts'
+} from '../../../src/storage/tsdb/head/snapshot.ts'
 
 /** The file's bytes. Segments of the chunk store are saved first, so that what the snapshot names is on disk. */
 export function encodeSnapshotVersion1(head: Head, state: ShardState): Uint8Array {

@@ -1,13 +1,13 @@
 // Weeks of blocks with the series of a small cluster, sampled every 30 s: counters, histogram buckets, gauges, and 40 %
 // constant series. A tenth of the pods are replaced from one block to the next.
-import { seededRng } from '../../../src/base/rng.ts'
-import { compareLabels, labelsFromObject } from '../../../src/model/labels.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { nodeDisk } from '../../../src/ports/node/disk.ts'
-import { newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
-import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { compareLabels, labelsFromObject } from '../../../src/core/model/labels.ts'
+import { SampleColumns } from '../../../src/core/model/samples.ts'
+import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
+import { newCompaction } from '../../../src/storage/tsdb/block/meta.ts'
+import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
+import { BlockWriter } from '../../../src/storage/tsdb/block/writer.ts'
+import { encodeChunks } from '../../../src/storage/tsdb/chunks/encode.ts'
 
 const stepMs = 30_000
 /** The largest range of blocks that Prometheus makes with a retention of 60 days, so that no server compacts them. */

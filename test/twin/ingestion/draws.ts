@@ -1,5 +1,5 @@
 // What all generators of a run share: its settings, its random numbers, and edge values.
-import { seededRng, type Rng } from '../../../src/base/rng.ts'
+import { seededRng, type Rng } from '../../../src/core/base/rng.ts'
 import { isVersion3 } from '../reference.ts'
 import { minute, tickMs, times } from './facts.ts'
 

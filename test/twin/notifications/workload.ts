@@ -2,7 +2,7 @@
 //
 // The changes of one round are independent of each other, so the incidents do not depend on the order in which a server
 // sees them. For example, a silence is set one round before its host fails.
-import type { Rng } from '../../../src/base/rng.ts'
+import type { Rng } from '../../../src/core/base/rng.ts'
 import { Exporter } from '../../support/exporter.ts'
 import type { Files } from '../shapes.ts'
 import type { AlertmanagerApi } from './alertmanager-api.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { ClockCheck } from '../../../actors/membership/clock-check.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it('tells a clock that is wrong from heartbeats that were held back', async () => {
   const clock = simulatedClock(1_000_000)

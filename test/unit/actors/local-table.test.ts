@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest'
 import { LocalTable, readSavedTable, revisionsAhead } from '../../../actors/membership/local-table.ts'
 import { tableFormat } from '../../../protocols/bus/cluster-table.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 
 const first = {
   format: tableFormat,

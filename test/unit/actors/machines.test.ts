@@ -8,7 +8,7 @@ import { ruleGroup } from '../../../actors/rule-group/machine.ts'
 import { xstateClock } from '../../../actors/runtime/clock.ts'
 import { scrapePool } from '../../../actors/scrape-pool/machine.ts'
 import { storageShard } from '../../../actors/storage-shard/machine.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 /** Work that ends when the path says `done`, and what was called. */
 function rig() {

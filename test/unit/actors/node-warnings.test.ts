@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { NodeWarnings } from '../../../actors/membership/node-warnings.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it('does not report a dead node as back because this node has reconnected', async () => {
   const clock = simulatedClock()

@@ -1,8 +1,8 @@
 // Targets and rule groups that users pause: until when, and what survives.
 import { expect, it, vi } from 'vitest'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
 const parts = () => ({

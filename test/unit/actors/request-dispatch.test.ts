@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { RequestDispatcher } from '../../../actors/storage-shard/request-dispatch.ts'
-import { memoryBudget } from '../../../src/base/memory/memory-budget.ts'
-import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
-import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'
+import { memoryBudget } from '../../../src/core/base/memory/memory-budget.ts'
+import { ThreadMemory } from '../../../src/core/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup, priorities } from '../../../src/core/base/query-memory/pool.ts'
 
 it.each([
   [8, 'first second status third rule'],

@@ -1,7 +1,7 @@
 // Round trips between nodes, measured by the echoes in their heartbeats.
 import { expect, it } from 'vitest'
 import { RoundTrips } from '../../../actors/membership/round-trips.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it('counts neither the wait for the next heartbeat nor the difference between clocks, and expires', async () => {
   const clock = simulatedClock()

@@ -1,6 +1,6 @@
 // Reloads while a notification is being sent.
 import { expect, it } from 'vitest'
-import type { SendResult } from '../../../src/alerting/notification.ts'
+import type { SendResult } from '../../../src/alerting/alertmanager/notification.ts'
 import { paging, peer, route } from '../../support/alertmanager/paging.ts'
 
 const tree = (...matchers: string[]) =>

@@ -2,10 +2,10 @@ import { assign, fromPromise, setup } from 'xstate'
 import { describe, expect, it } from 'vitest'
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import type { ActorSpec } from '../../../actors/runtime/supervised.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
 
 type Input = { start: number; works: () => Promise<void> }
 type Events = { type: 'add'; by: number } | { type: 'boom' } | { type: 'work' } | { type: 'stop' }

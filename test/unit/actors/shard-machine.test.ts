@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { storageShard } from '../../../actors/storage-shard/machine.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { testRuntime } from '../../support/runtime.ts'
 
 const everyMs = 60_000

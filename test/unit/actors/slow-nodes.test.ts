@@ -1,7 +1,7 @@
 // When a node declares itself slow, and when the others take its work.
 import { describe, expect, it } from 'vitest'
 import { SlowNodes } from '../../../actors/membership/slow-nodes.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
 
 const quickMs = 10
 const slowMs = 4_000

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest'
 import { Inventories } from '../../../actors/membership/inventories.ts'
 import { compareEveryMs, TargetComparison } from '../../../actors/membership/target-comparison.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 const tenThousandFrom = (first) =>
   Array.from({ length: 10_000 }, (_, i) => ({ keyHash: first + i, nameHash: first + i }))

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
 import { testRules } from '../../../src/cli/tool/test-rules.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 

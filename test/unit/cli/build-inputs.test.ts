@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
-import { inputsOf, isBuilt } from '../../../src/cli/build/inputs.js'
+import { inputsOf, isBuilt } from '../../../src/cli/build-inputs.js'
 import { temporaryDirectory } from '../../support/processes.ts'
 
 const removals: (() => void)[] = []

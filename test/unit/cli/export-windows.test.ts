@@ -2,8 +2,8 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { toolPorts } from '../../../src/cli/tool/tool-io.ts'
 import { exportForPrometheus } from '../../../src/cli/tool/tsdb/export.ts'
-import { blockNames } from '../../../src/tsdb/block/directory.ts'
-import { readMeta } from '../../../src/tsdb/block/meta.ts'
+import { blockNames } from '../../../src/storage/tsdb/block/directory.ts'
+import { readMeta } from '../../../src/storage/tsdb/block/meta.ts'
 import { openPromhive } from '../../support/host/monitored-machine.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 

@@ -1,6 +1,6 @@
 // The tests of the commands that set up services are only as strict as their machine.
 import { expect, it } from 'vitest'
-import type { Host } from '../../../src/ports/host.ts'
+import type { Host } from '../../../src/core/ports/host.ts'
 import { fakeMachine, killAfter } from '../../support/host/machine.ts'
 
 async function machineWithService() {

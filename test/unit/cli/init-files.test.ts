@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { templateData } from '../../../src/alerting/templates/data.ts'
-import { openTemplates } from '../../../src/alerting/templates/templates.ts'
+import { templateData } from '../../../src/alerting/alertmanager/templates/data.ts'
+import { openTemplates } from '../../../src/alerting/alertmanager/templates/templates.ts'
 import { sampleNotification } from '../../../src/cli/amtool/templates.ts'
 import { askForDestinations, destinationsOf } from '../../../src/cli/init/destinations.ts'
 import { alertmanagerFile } from '../../../src/cli/init/alertmanager-file.ts'
 import { serveFlags } from '../../../src/cli/init/setup.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it('gives Slack the summary of each alert', () => {
   const { config } = parseAlertmanagerConfig(

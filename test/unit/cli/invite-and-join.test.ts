@@ -6,7 +6,7 @@ import { argumentsText } from '../../../src/cli/init/local-service.ts'
 import { unitFiles } from '../../../src/cli/init/service.ts'
 import { flagsFile, variablesFile } from '../../../src/cli/init/setup.ts'
 import { enterPhase } from '../../../src/cli/migrate/plan.ts'
-import { writeWorkerCount } from '../../../src/data-directory/worker-count.ts'
+import { writeWorkerCount } from '../../../src/storage/data-directory/worker-count.ts'
 import { hiveMachine, type HiveMachine } from '../../support/host/hive-machine.ts'
 import { killAfter } from '../../support/host/machine.ts'
 

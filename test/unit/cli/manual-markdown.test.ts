@@ -1,6 +1,6 @@
 // How the build renders the Markdown of the manual.
 import { expect, it } from 'vitest'
-import { renderMarkdown } from '../../../src/cli/build/manual/markdown.ts'
+import { renderMarkdown } from '../../../scripts/build/manual/markdown.ts'
 
 const render = (markdown: string) => renderMarkdown(markdown, { link: () => null, image: () => null }).page
 

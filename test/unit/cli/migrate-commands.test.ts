@@ -1,7 +1,7 @@
 // `promhive migrate`, `--back` and `--finish` on a fake machine. test/install/migrate.test.ts has the real systemd.
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
 import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
 import { checkSpaceForMove } from '../../../src/cli/migrate/space.ts'
 import { readableMetas } from '../../../src/cli/tool/tsdb/block-sources.ts'

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { checkNamedFiles } from '../../../src/cli/migrate/named-files.ts'
 import { privateFilesOf } from '../../../src/cli/migrate/private-files.ts'
 import { toolPorts } from '../../../src/cli/tool/tool-io.ts'
-import { nodeHost } from '../../../src/ports/node/host.ts'
+import { nodeHost } from '../../../src/core/ports/node/host.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
 function check(original: string, copy: string): void {

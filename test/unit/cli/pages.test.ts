@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { userAssets } from '../../../src/server/assets.ts'
 import { consoles } from '../../../src/server/prometheus/pages.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'promhive-pages-'))
 afterAll(() => rmSync(root, { recursive: true }))

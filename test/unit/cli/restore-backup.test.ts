@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { restoreBackup } from '../../../src/cli/tool/restore-backup.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 

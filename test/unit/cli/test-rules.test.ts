@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
 import type { CheckIo } from '../../../src/cli/tool/check/io.ts'
 import { jsonDifference } from '../../../src/cli/tool/json-difference.ts'
 import { junitCase, junitSuite, printJunit } from '../../../src/cli/tool/junit.ts'

@@ -2,12 +2,12 @@ import { expect, it } from 'vitest'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { groupItem, targetItem } from '../../../cluster/placement/work-item.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { every } from '../../../src/ports/clock.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { every } from '../../../src/core/ports/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
 
 const targets = Array.from({ length: 20 }, (_, i) =>
   targetItem('hosts', { url: `http://h${i}/`, labels: [], key: `${i}` }),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { ConnectionLog, moveMsMax } from '../../../cluster/nats/connection-log.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 const lost = 'Lost the connection to NATS'
 const failed = 'Cannot reconnect to NATS'

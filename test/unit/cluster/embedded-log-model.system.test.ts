@@ -2,9 +2,9 @@
 // restarts.
 import { expect, it } from 'vitest'
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import { crc32 } from '../../../src/base/crc32.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { crc32 } from '../../../src/core/base/crc32.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { expectSameLines, modelSeed, pick } from '../../support/tsdb/series-model.ts'
 
 // 8 KiB: copied or written from its own memory; 512 KiB: one read; 4,096 records and 8 MiB: one batch

@@ -1,8 +1,8 @@
 // When the embedded log acknowledges, delivers and removes records. test/conformance/log.ts has what all logs have in
 // common.
 import { describe, expect, it, vi } from 'vitest'
-import { limits } from '../../../src/base/limits.ts'
-import { nextTurn } from '../../../src/ports/node/turn.ts'
+import { limits } from '../../../src/core/base/limits.ts'
+import { nextTurn } from '../../../src/core/ports/node/turn.ts'
 import { hasSettled } from '../../support/storage/settling.ts'
 import {
   afterCrashes,

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { fittingState } from '../../../cluster/gossip/full-state.ts'
 import { decodeFullState } from '../../../protocols/alertmanager/cluster.ts'
 import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 
 it('a state that is too large arrives in several exchanges', () => {
   const rng = seededRng(1)

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { advertisedAddress, parseAddress } from '../../../cluster/gossip/address.ts'
 import { type GossipOptions } from '../../../cluster/gossip/options.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import type { Sockets } from '../../../src/ports/sockets.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import type { Sockets } from '../../../src/core/ports/sockets.ts'
 import { defaultGossipOptions } from '../../support/default-options.ts'
 
 const advertised = async (own: readonly string[], options: Partial<GossipOptions> = {}): Promise<string> => {

@@ -2,8 +2,8 @@
 import { queryObjects } from 'node:v8'
 import { expect, it } from 'vitest'
 import { openTlsWire } from '../../../cluster/gossip/tls-wire.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
 
 /** A connection that the other side closes at once. */
 class EndedStream {

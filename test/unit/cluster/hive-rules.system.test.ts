@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { testRules } from '../../../src/cli/tool/test-rules.ts'
 import { parseExpr, stableFeatures } from '../../../src/promql/parse/parse.ts'
-import { isSureWhereSeen } from '../../../src/rules/partial-data.ts'
+import { isSureWhereSeen } from '../../../src/alerting/rules/partial-data.ts'
 
 it('the alerts of a hive fire as hive-rules.test.yml expects', { timeout: 60_000 }, async () => {
   const errors = []

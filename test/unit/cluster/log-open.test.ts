@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { encodeSegmentHead } from '../../../cluster/embedded/log-format.ts'
 import { viewLog } from '../../../cluster/embedded/log-open.ts'
-import { nextTurn } from '../../../src/ports/node/turn.ts'
+import { nextTurn } from '../../../src/core/ports/node/turn.ts'
 import {
   afterCrashes,
   append,

@@ -5,9 +5,9 @@ import { encodeSegmentHead, kindRecord, kindZstd } from '../../../cluster/embedd
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { packRecord } from '../../../cluster/embedded/log-packing.ts'
 import { announcementBytesOf, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 
 const id = { publisher: 1, sequence: 1 }
 const lines = Uint8Array.from({ length: 20_000 }, (_, i) => i % 23)

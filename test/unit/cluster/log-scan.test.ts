@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { encodeRecordHead, recordBytes, segmentHeadBytes, viewOf } from '../../../cluster/embedded/log-format.ts'
 import { scanSegment } from '../../../cluster/embedded/log-scan.ts'
-import { nextTurn } from '../../../src/ports/node/turn.ts'
+import { nextTurn } from '../../../src/core/ports/node/turn.ts'
 import { watchedDisk } from '../../support/storage/watched-log.ts'
 
 /** Scans a file of records with these sizes of bodies. A negative size stands for so many invalid bytes. */

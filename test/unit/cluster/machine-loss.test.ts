@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ServerHealth } from '../../../cluster/nats/server-health.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
 
 /** Watches a stream that n0 leads and that grows by 100 records between polls. `follower` describes n2. */

@@ -1,8 +1,8 @@
 // NATS 2.10 and newer follow the last record of a full batch with the status "409 Batch Completed".
 import { expect, it, onTestFinished } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { Semaphore } from '../../../src/base/semaphore.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { Semaphore } from '../../../src/core/base/semaphore.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { Feed } from '../../../cluster/nats/feed.ts'
 import { encodeRecord } from '../../../cluster/nats/record.ts'
 

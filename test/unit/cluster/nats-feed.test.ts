@@ -1,8 +1,8 @@
 // A NATS server that has not caught up with the others says that it is there, and brings no records: another consumer
 // is made until one is at a server that has them.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { Feed } from '../../../cluster/nats/feed.ts'
 import { encodeRecord } from '../../../cluster/nats/record.ts'
 

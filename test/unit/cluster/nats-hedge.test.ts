@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest'
 import { Feed } from '../../../cluster/nats/feed.ts'
 import { hedge } from '../../../cluster/nats/hedge.ts'
-import { Semaphore } from '../../../src/base/semaphore.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { Semaphore } from '../../../src/core/base/semaphore.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it.each([
   { end: 'resolve', outcome: { status: 'fulfilled', value: 'first' } },

@@ -3,9 +3,9 @@ import { JetStreamApiError } from '@nats-io/jetstream'
 import { expect, it, onTestFinished } from 'vitest'
 import { Feed } from '../../../cluster/nats/feed.ts'
 import { encodeRecord } from '../../../cluster/nats/record.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { Semaphore } from '../../../src/base/semaphore.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { Semaphore } from '../../../src/core/base/semaphore.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 const data = encodeRecord(new Uint8Array(3), 1, 1)
 

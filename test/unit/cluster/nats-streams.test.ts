@@ -1,7 +1,7 @@
 // A starting node asks for the state of each stream before it first reads or writes it.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { Streams } from '../../../cluster/nats/streams.ts'
 
 async function startWith(config, update) {

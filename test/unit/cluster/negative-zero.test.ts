@@ -2,7 +2,7 @@ import { Packr } from 'msgpackr'
 import { expect, it } from 'vitest'
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
+import { staleHistogram } from '../../../src/storage/tsdb/chunks/histogram.ts'
 
 it('a message to another node keeps −0 wherever it is, also for the decoder of earlier releases', () => {
   const messageOf = () => ({

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { flagsForApi, parseServeFlags } from '../../../src/config/serve-flags.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
+import { nodeClock } from '../../../src/core/ports/node/clock.ts'
 import { checkIsOnly, announcePresence } from '../../../actors/membership/one-process.ts'
 import { checkHiveMode, checkPartsRun, settingsOf } from '../../../src/server/prometheus/settings.ts'
 

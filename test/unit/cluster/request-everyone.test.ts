@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { channels } from '../../../protocols/bus/control.ts'
-import { countTargets, countTargetsOnce } from '../../../src/api/prometheus/target-selection.ts'
+import { countTargets, countTargetsOnce } from '../../../src/web/api/prometheus/target-selection.ts'
 import { requestEveryone } from '../../../src/replication/peers/request-everyone.ts'
 
 it('status pages show the targets and groups of all nodes, each once, and go on without an unresponsive one', async () => {

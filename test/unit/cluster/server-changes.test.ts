@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest'
 import { serverOn } from '../../../cluster/placement/plan-nats.ts'
 import { recordFormats } from '../../../protocols/bus/older-members.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
 import { ServerChanges } from '../../../cluster/generations/server-changes.ts'
 import { hiveMember } from '../../../actors/membership/managed-member.ts'
 

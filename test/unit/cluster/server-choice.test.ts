@@ -1,7 +1,7 @@
 // Leaving a slow NATS server, in virtual time. test/peers/nats-leave-server.test.ts does it on a real cluster.
 import { expect, it } from 'vitest'
 import { ServerChoice } from '../../../cluster/nats/server-choice.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 /** By address: the name of the server, and when it responds. One without a name refuses the connection. */
 const servers = {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { planWork, workShares } from '../../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../../cluster/placement/slot-costs.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 
 it.each([
   { name: 'ignores a small rise', cost: 149, afterMs: 1, ratio: 1 },

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { expect, it } from 'vitest'
 import { makeToken } from '../../../src/cli/tool/access.ts'
 import { parseAccessConfig } from '../../../src/config/access-config.ts'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 
 const problemsOf = (text) => parseAccessConfig(text, 'a.yml').problems.map(printProblem).join('\n')
 const digest = 'a'.repeat(64)

@@ -4,7 +4,7 @@ import {
   parseAlertmanagerConfig,
   type AlertmanagerConfig,
 } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 
 const parse = (yaml: string): AlertmanagerConfig => {
   const { config, problems } = parseAlertmanagerConfig(yaml, 'am.yml')

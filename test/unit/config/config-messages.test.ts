@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { DumpMap, FlowList, printYaml } from '../../../src/schema/dump.ts'
-import { printSize, readSize } from '../../../src/schema/quantity.ts'
-import { printGoDuration, readGoDuration } from '../../../src/model/go-duration.ts'
-import { parseGoUrl, redactUrl } from '../../../src/model/net/url.ts'
-import { follow } from '../../../src/ports/http-request.ts'
+import { DumpMap, FlowList, printYaml } from '../../../src/core/schema/dump.ts'
+import { printSize, readSize } from '../../../src/core/schema/quantity.ts'
+import { printGoDuration, readGoDuration } from '../../../src/core/model/go-duration.ts'
+import { parseGoUrl, redactUrl } from '../../../src/core/model/net/url.ts'
+import { follow } from '../../../src/core/ports/http-request.ts'
 
 // What go-yaml v2 writes for the same strings
 it.each([

@@ -4,7 +4,7 @@ import {
   parseAlertmanagerConfig,
 } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { loadConfig } from '../../../src/config/prometheus-config.ts'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 import { withSections } from '../../../src/server/alertmanager/kubernetes-configs.ts'
 import { configurationOf } from '../../../src/simulation/configuration.ts'
 import { memoryFiles } from '../../support/config-files.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { loadConfig } from '../../../src/config/prometheus-config.ts'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 
 const config = '# café\rscrape_configs:\r- job_name: café\r  static_configs: [{targets: ["a:1",\r"b:1"]}]\r'
 const load = (bytes: Uint8Array) => loadConfig('p.yml', { readFile: () => bytes, glob: () => [], env: () => undefined })

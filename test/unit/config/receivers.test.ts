@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { printYaml } from '../../../src/schema/dump.ts'
-import { checkReceiverGlobals, receiverGlobalFields } from '../../../src/alerting/receivers/global.ts'
-import { inheritReceiver, receiverConfig } from '../../../src/alerting/receivers/receiver.ts'
-import type { ReceiverOptions } from '../../../src/alerting/receivers/receiver.ts'
-import { Reader, field, struct } from '../../../src/schema/schema.ts'
-import { parseYaml } from '../../../src/yaml/tree.ts'
+import { printYaml } from '../../../src/core/schema/dump.ts'
+import { checkReceiverGlobals, receiverGlobalFields } from '../../../src/alerting/alertmanager/receivers/global.ts'
+import { inheritReceiver, receiverConfig } from '../../../src/alerting/alertmanager/receivers/receiver.ts'
+import type { ReceiverOptions } from '../../../src/alerting/alertmanager/receivers/receiver.ts'
+import { Reader, field, struct } from '../../../src/core/schema/schema.ts'
+import { parseYaml } from '../../../src/core/yaml/tree.ts'
 
 const file = struct('config.plain', {
   global: field(struct('config.plain', receiverGlobalFields, { check: checkReceiverGlobals }), undefined),

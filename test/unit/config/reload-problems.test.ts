@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 import { reloadProblems } from '../../../src/server/reload-problems.ts'
 
 const failureOf = (lines) =>

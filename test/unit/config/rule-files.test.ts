@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 import { loadRuleFiles, parseRuleFile } from '../../../src/config/rule-files.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { memoryFiles } from '../../support/config-files.ts'

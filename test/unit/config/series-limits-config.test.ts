@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
 import { loadSeriesLimits } from '../../../src/config/series-limits-config.ts'
 
 function load(text) {

@@ -1,6 +1,6 @@
 // A reload takes over unchanged jobs, and gives what a start with the same files would.
 import { expect, it } from 'vitest'
-import { finishSteps } from '../../../src/base/steps.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
 import { loadConfig, loadConfigSteps } from '../../../src/config/prometheus-config.ts'
 import { manyJobs } from '../../support/bench/many-jobs.ts'
 

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { finishSteps } from '../../../src/base/steps.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
 import { loadAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { parseObjstoreConfig } from '../../../src/config/objstore/config.ts'
 import { loadConfigSteps } from '../../../src/config/prometheus-config.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { printProblem } from '../../../src/schema/problem.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
+import { printProblem } from '../../../src/core/schema/problem.ts'
 import { parseWebConfig } from '../../../src/config/web-config.ts'
 
 const hash = `$2y$10$${'a'.repeat(53)}`

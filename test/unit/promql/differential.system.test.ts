@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { labelsFromObject, labelsToObject } from '../../../src/core/model/labels.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
 import type { Expr } from '../../../src/promql/ast.ts'
 import {
   Budget,

@@ -12,14 +12,14 @@ import {
 } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
-import { labelsFromObject, printLabels } from '../../../src/model/labels.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import type { SeriesSource } from '../../../src/model/samples.ts'
+import { labelsFromObject, printLabels } from '../../../src/core/model/labels.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
+import type { SeriesSource } from '../../../src/core/model/samples.ts'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
 import { encodeQueryValue, runQuerySharded } from '../../support/promql/query-results.ts'
-import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import { ThreadMemory } from '../../../src/core/base/query-memory/account.ts'
 
 const rng = seededRng(11)
 

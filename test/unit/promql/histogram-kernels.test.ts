@@ -1,11 +1,11 @@
 // The fast operations on native histograms against the general ones.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { pooledBuckets, unpooled } from '../../../src/model/bucket-pool.ts'
-import { counterReset, customBucketsSchema } from '../../../src/model/histogram.ts'
-import { compact, multiply, subtract, withCounterReset } from '../../../src/model/histogram-arithmetic.ts'
-import { spansOf } from '../../../src/model/histogram-buckets.ts'
-import { addToSum, startSum } from '../../../src/model/histogram-sum.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { pooledBuckets, unpooled } from '../../../src/core/model/bucket-pool.ts'
+import { counterReset, customBucketsSchema } from '../../../src/core/model/histogram.ts'
+import { compact, multiply, subtract, withCounterReset } from '../../../src/core/model/histogram-arithmetic.ts'
+import { spansOf } from '../../../src/core/model/histogram-buckets.ts'
+import { addToSum, startSum } from '../../../src/core/model/histogram-sum.ts'
 import { addInPlace, bucketsMax, scaledDifference } from '../../../src/promql/functions/histogram-kernels.ts'
 
 function randomHistogram(rng, { isCustom, buckets, share }) {

@@ -1,13 +1,13 @@
 // The cost of a query within the limits grows with its length. These queries would take minutes if it grew with the
 // square.
 import { expect, it } from 'vitest'
-import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import { ThreadMemory } from '../../../src/core/base/query-memory/account.ts'
 import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../../src/promql/pretty.ts'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
-import { queryParts } from '../../../src/query/query-parts.ts'
+import { queryParts } from '../../../src/storage/query/query-parts.ts'
 
 const joined = (count, operand, separator) => Array.from({ length: count }, (_, i) => operand(i)).join(separator)
 /** Chains in parentheses, which are joined by the same operator. */

@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { movedPlan } from '../../../src/promql/plan/move.ts'
 import { plan } from '../../../src/promql/plan/plan.ts'

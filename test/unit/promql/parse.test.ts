@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { limits } from '../../../src/base/limits.ts'
+import { limits } from '../../../src/core/base/limits.ts'
 import { functionSignatures } from '../../../src/promql/functions/signatures.ts'
 import {
   allFeatures,

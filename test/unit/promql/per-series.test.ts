@@ -1,7 +1,7 @@
 // Operators and functions give the same results in a leaf as in the coordinator, and only these results leave the
 // shard.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { Budget, matrixSeries, plan, runLeaf, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { parseSeriesDescription } from '../../../src/promql/promqltest/series-description.ts'

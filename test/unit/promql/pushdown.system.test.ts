@@ -1,10 +1,10 @@
 // Label functions and joins give the same series, annotations and errors on the shards as in the coordinator, and move
 // fewer bytes.
 import { expect, it } from 'vitest'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { Explanation } from '../../../src/query/explanation.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
+import { Explanation } from '../../../src/storage/query/explanation.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import * as engine from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { parseSeriesDescription } from '../../../src/promql/promqltest/series-description.ts'

@@ -1,9 +1,9 @@
 // A query that is evaluated in slices of time gives the same response as in one piece.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
+import { labelsFromObject } from '../../../src/core/model/labels.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
 import { Budget, Evaluation, leavesSteps, plan, runLeaf, runQuery, withoutSteps } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { stoppingIfSparse, surveyedSliceCount } from '../../../src/promql/plan/slicing.ts'

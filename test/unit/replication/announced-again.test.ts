@@ -1,17 +1,17 @@
 // A replica of a shard that begins in the middle of the log has missed which series the refs of writers stand for.
 // Whoever writes hears of that, and announces them again.
 import { expect, it } from 'vitest'
-import { LogAppender } from '../../../src/storage/main/appender.ts'
-import { giveBackRefs, newOutbox, takeRef } from '../../../src/storage/main/shard-outbox.ts'
-import { countsLength } from '../../../src/storage/shared/counts.ts'
-import { Shard } from '../../../src/storage/worker/shard.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
+import { LogAppender } from '../../../src/storage/shards/main/appender.ts'
+import { giveBackRefs, newOutbox, takeRef } from '../../../src/storage/shards/main/shard-outbox.ts'
+import { countsLength } from '../../../src/storage/shards/shared/counts.ts'
+import { Shard } from '../../../src/storage/shards/worker/shard.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../src/storage/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../../src/storage/tsdb/head/exemplars.ts'
+import { Head } from '../../../src/storage/tsdb/head/head.ts'
 import { openHiveLog } from '../../support/hive/writer.ts'
 
 it('series that a new replica does not know are announced again', async () => {

@@ -1,7 +1,7 @@
 // How long a query waits for another node's unfinished appends. Too short a wait can fire a false alert, and too long
 // a wait delays real ones.
 import { describe, expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { AppendReports } from '../../../src/replication/reading/append-reports.ts'
 
 /** A peer that responds after `natsMs` and `httpMs`. Its report is the name of the route that was used. */

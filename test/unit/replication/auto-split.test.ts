@@ -5,8 +5,8 @@ import {
   oversizedForMs,
   shardSeriesMax,
 } from '../../../src/replication/splitting/auto-split.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 const minute = 60_000
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { logDataLoss } from '../../../src/replication/replicas/data-loss-logger.ts'
 import { logAfterMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 /**
  * The nodes that log a loss, when node 1, the planner, dies `diesAfterMs` after it. The nodes' timers are `offsetMs`

@@ -1,10 +1,10 @@
 // Series of a node that has left the hive for good go from memory, by the log, so that all replicas let go of them
 // alike.
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
 import { releaseDepartedWriters } from '../../../src/replication/writing/departed-writers.ts'
-import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
+import { publisherEpochs } from '../../../src/storage/shards/shared/publishers.ts'
 
 it('ends the lives of nodes that have left and are unresponsive for hours', async () => {
   const startMs = 1.7e12

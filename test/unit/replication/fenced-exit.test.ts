@@ -1,12 +1,12 @@
 // A fenced process takes no more writes, and exits only when the samples that it holds are safe.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { isSealed } from '../../../src/replication/replicas/sealed-blocks.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { isSealed } from '../../../src/storage/data-directory/sealed-blocks.ts'
 import { fencedExit } from '../../../src/replication/writing/fenced-exit.ts'
-import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
+import { publisherEpochs } from '../../../src/storage/shards/shared/publishers.ts'
 import { recordingLogger } from '../../support/hive/recorded-lines.ts'
 
 const publisher = 3 * publisherEpochs + 7

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { makeDurableDirectory } from '../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { mergeTombstones, setAsideUnreadBlocks } from '../../../src/replication/older-releases/foreign-tombstones.ts'
 import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 

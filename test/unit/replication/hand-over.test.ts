@@ -4,11 +4,11 @@ import { expect, it } from 'vitest'
 import { handOver } from '../../../src/replication/replicas/hand-over.ts'
 import { storedRecords } from '../../../src/replication/sending/stored-records.ts'
 import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { staleHistogram } from '../../../src/storage/tsdb/chunks/histogram.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
+import { equals } from '../../../src/core/model/matcher.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
 
 const nowMs = 1.7e12
 const span = { fromMs: nowMs, toMs: nowMs + 1 }

@@ -1,10 +1,10 @@
 // While the log is down, a writer hears that its record is kept when readers see it, and waits for no node that is
 // unresponsive.
 import { expect, it, vi } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { HintSender, addHints } from '../../../src/replication/spooling/hint-sender.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
 
 /** Node 1 writes, and all three nodes have the shard. */
 function hive(recordBytes = 10) {

@@ -1,10 +1,10 @@
 // Which nodes a query asks for which shards, and what its answer lacks.
 import { expect, it } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { HiveHolders } from '../../../src/replication/reading/hive-holders.ts'
-import { Gaps } from '../../../src/storage/shared/gaps.ts'
-import { operations } from '../../../src/storage/shared/operations.ts'
+import { Gaps } from '../../../src/storage/shards/shared/gaps.ts'
+import { operations } from '../../../src/storage/shards/shared/operations.ts'
 
 const nowMs = 1.7e12
 /** Shard 0 is first on this node, node 1; shard 1 on node 2; shard 2 on node 3. */

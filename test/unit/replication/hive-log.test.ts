@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { numberedWriter, openHiveLog } from '../../support/hive/writer.ts'
 
 describe('a superseded process', () => {

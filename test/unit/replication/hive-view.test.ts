@@ -1,7 +1,7 @@
 // Which replica is read while node 2 has a long spool that node 1 lacks, and who has a gap if node 1 is read.
 import { expect, it } from 'vitest'
 import { HiveView } from '../../../src/replication/reading/hive-view.ts'
-import { Gaps } from '../../../src/storage/shared/gaps.ts'
+import { Gaps } from '../../../src/storage/shards/shared/gaps.ts'
 import { rankReplicas } from '../../../src/replication/reading/replica-ranking.ts'
 
 const end = 1_000

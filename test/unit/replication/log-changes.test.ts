@@ -1,10 +1,10 @@
 // Which replica starts a new log for a shard whose log is lost, when it does so, and where the other replicas continue.
 import { expect, it } from 'vitest'
 import { LogChanges, sharedUntil } from '../../../src/replication/replicas/log-changes.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
 
 const away = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'no answer'))
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { partitionedMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { LogStatus } from '../../../src/replication/writing/log-status.ts'
 
 async function node() {

@@ -1,11 +1,11 @@
 // A shard whose log was lost gets the deletions of that time again, from the ledgers of the other shards.
 import { expect, it, vi } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { PromhiveError } from '../../../src/core/base/errors.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { descendsFrom, repeatLostDeletions } from '../../../src/replication/replicas/lost-deletions.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
+import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
 
 const nowMs = 1.7e12
 const hourMs = 3_600_000

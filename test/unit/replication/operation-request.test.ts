@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
+import { Cancel } from '../../../src/core/base/cancel.ts'
 import { operationRequest } from '../../../src/replication/peers/operation-request.ts'
 import { PeerResponder } from '../../../src/replication/peers/peer-responder.ts'
-import { operations } from '../../../src/storage/shared/operations.ts'
+import { operations } from '../../../src/storage/shards/shared/operations.ts'
 
 const read = { shards: [1], total: 2, offsets: [7], isLookedUp: true }
 

@@ -1,8 +1,8 @@
 // One node of a hive elects for all, and a node that cannot reach it elects on its own.
 import { expect, it } from 'vitest'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { pairElections } from '../../../src/replication/writing/pair-elections.ts'
 
 const claimOf = (target) => ({

@@ -1,8 +1,8 @@
 // Requests to a node that restarts, or that is too busy to accept connections.
 import { expect, it } from 'vitest'
 import { encodePeerMessage, decodePeerMessage } from '../../../protocols/bus/peer-message.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { Cancel } from '../../../src/core/base/cancel.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { unconfirmedMax } from '../../../src/replication/peers/peer-link.ts'
 import { Peers } from '../../../src/replication/peers/peers.ts'
 

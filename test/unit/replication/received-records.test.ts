@@ -1,11 +1,11 @@
 // What comes for the replicas of a node is on its disk a second later, and is read from there after a power cut.
 import { expect, it } from 'vitest'
 import { ReceivedRecords } from '../../../src/replication/writing/received-records.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
 import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 import { recordingLogger } from '../../support/hive/recorded-lines.ts'
 

@@ -1,11 +1,11 @@
 // Who tells writers that their records are applied: one node a shard, and the next one while that is unresponsive.
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { RecordAcks } from '../../../src/replication/writing/record-acks.ts'
-import { superseded } from '../../../src/storage/shared/refusals.ts'
-import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
+import { superseded } from '../../../src/storage/shards/shared/refusals.ts'
+import { publisherEpochs } from '../../../src/storage/shards/shared/publishers.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
 
 const unfenced = { fence: null, noteEpoch: () => {} }
 const answering = { sinceFailureMs: Infinity }

@@ -2,7 +2,7 @@
 // for a short one.
 import { expect, it } from 'vitest'
 import { ReplicaResponder } from '../../../src/replication/reading/replica-responder.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it.each([
   ['has records', { end: 100 }, true],

@@ -4,10 +4,10 @@
 import { expect, it } from 'vitest'
 import { housekeepingEveryMs, slowRetryMs } from '../../../actors/membership/timers.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { ShardReplicas } from '../../../src/replication/replicas/shard-replicas.ts'
-import { KnownLosses } from '../../../src/storage/main/known-losses.ts'
+import { KnownLosses } from '../../../src/storage/shards/main/known-losses.ts'
 import { recordingLogger } from '../../support/hive/recorded-lines.ts'
 
 const second = 2 ** 32

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { RetentionHorizon } from '../../../src/replication/disk/retention-horizon.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it('goes by the fullest of the nodes that have the same limit', async () => {
   const clock = simulatedClock(10_000)

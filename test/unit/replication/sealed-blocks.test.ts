@@ -6,18 +6,18 @@ import {
   placeSealed,
   seal,
   startOver,
-} from '../../../src/replication/replicas/sealed-blocks.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { blockNames, linkBlock } from '../../../src/tsdb/block/directory.ts'
+} from '../../../src/storage/data-directory/sealed-blocks.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { makeDurableDirectory } from '../../../src/core/ports/disk.ts'
+import { blockNames, linkBlock } from '../../../src/storage/tsdb/block/directory.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import { readMeta } from '../../../src/tsdb/block/meta.ts'
-import { readOrigin } from '../../../src/storage/shared/origin-file.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
+import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
+import { readMeta } from '../../../src/storage/tsdb/block/meta.ts'
+import { readOrigin } from '../../../src/storage/shards/shared/origin-file.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
 import { afterPowerCut } from '../../support/storage/disk-checks.ts'
-import { nextTurn } from '../../../src/ports/node/turn.ts'
+import { nextTurn } from '../../../src/core/ports/node/turn.ts'
 
 const rowAt = (timeMs) => [{ labels: { __name__: 'm' }, samples: [[timeMs, 1]] }]
 

@@ -1,7 +1,7 @@
 // A node gets only the isolation of the shards that it reads, and hides the same records in them.
 import { expect, it } from 'vitest'
 import { narrowIsolation, questionOf } from '../../../src/replication/reading/shard-isolation.ts'
-import { operations } from '../../../src/storage/shared/operations.ts'
+import { operations } from '../../../src/storage/shards/shared/operations.ts'
 
 const unfinishedIn = (shard) => [shard, 9, 0, 5]
 const unackedIn = (shard) => [shard, 8]

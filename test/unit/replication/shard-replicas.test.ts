@@ -2,11 +2,11 @@
 // the node may have.
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { ReplicaResponder } from '../../../src/replication/reading/replica-responder.ts'
 import { ShardReplicas } from '../../../src/replication/replicas/shard-replicas.ts'
-import { KnownLosses } from '../../../src/storage/main/known-losses.ts'
+import { KnownLosses } from '../../../src/storage/shards/main/known-losses.ts'
 
 /** Node 1 with a replica of each shard in `held`; `done` lists what it has the storage and the table do. */
 function node(rows, held, changes = {}) {

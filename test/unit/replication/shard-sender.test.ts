@@ -1,8 +1,8 @@
 // Which node sends a shard by remote write, and what it leaves to the next one.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { decodeSent, encodeSent, SentPositions } from '../../../src/replication/sending/sent-positions.ts'
 import { nextStep, ShardSender } from '../../../src/replication/sending/shard-sender.ts'
 

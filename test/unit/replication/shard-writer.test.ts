@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { recentMs } from '../../../actors/membership/timers.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
 import { numberedWriter } from '../../support/hive/writer.ts'
 
 const unavailable = { kind: 'unavailable', why: '' }

@@ -2,7 +2,7 @@
 // older than the call.
 import { expect, it } from 'vitest'
 import { sharedRequest } from '../../../src/replication/reading/shared-request.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 
 it('gives each caller a response from after its call, with at most one request a second', async () => {
   const clock = simulatedClock(0)

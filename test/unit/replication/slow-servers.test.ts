@@ -1,6 +1,6 @@
 // Which NATS server is blamed after streams have changed their leaders. The simulator has the other cases.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
 import { SlowServers } from '../../../src/replication/writing/slow-servers.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
 

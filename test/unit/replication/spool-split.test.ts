@@ -1,9 +1,9 @@
 // A split copies the parent's spooled records to the child, although the disk fails for a while.
 import { expect, it } from 'vitest'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { silentLogger as logger } from '../../../src/base/logger.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger as logger } from '../../../src/core/base/logger.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { SpoolSplit } from '../../../src/replication/splitting/spool-split.ts'
 
 it.each([

@@ -1,10 +1,10 @@
 // The labels of the series that spooled records refer to survive a restart.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { SpooledSeries } from '../../../src/replication/spooling/spooled-series.ts'
-import { OpenSeries } from '../../../src/storage/main/open-series.ts'
+import { OpenSeries } from '../../../src/storage/shards/main/open-series.ts'
 import { slowLog } from '../../support/hive/slow-log.ts'
 
 function announced(sequences, series = new OpenSeries()) {

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { abandonedMs, housekeepingEveryMs, lostMs } from '../../../actors/membership/timers.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
-import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { afterPromises } from '../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { trimLogs } from '../../../src/replication/writing/trimming.ts'
 
 /** Nodes 1 to 3 need the offsets in `needs` of a log that begins at 10. Returns what they do in their second round. */

@@ -1,6 +1,6 @@
 // The limits of the subjects for other programs. test/e2e/hive-subjects.long.test.ts uses them in a real hive.
 import { expect, it } from 'vitest'
-import { silentLogger as logger } from '../../../src/base/logger.ts'
+import { silentLogger as logger } from '../../../src/core/base/logger.ts'
 import { actorSubjects } from '../../../src/server/hive/actor-subjects.ts'
 
 function open(enableAdminApi = true) {

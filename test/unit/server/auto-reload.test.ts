@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, it, onTestFinished } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
 import { promqlFeatures } from '../../../src/promql/features.ts'
 import { ConfigurationInUse } from '../../../src/server/prometheus/configuration-in-use.ts'
 import {

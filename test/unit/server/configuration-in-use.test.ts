@@ -1,9 +1,9 @@
 // Changes of a server's configuration, one after the other: before the start, while it runs, and after its end.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { notices } from '../../../src/api/prometheus/notifications.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
+import { notices } from '../../../src/web/api/prometheus/notifications.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { ConfigurationInUse } from '../../../src/server/prometheus/configuration-in-use.ts'
 
 const files = (name) => ({ name, config: { ruleFiles: [], scrapeConfigFiles: [] }, files: [], warnings: [] })

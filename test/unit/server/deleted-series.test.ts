@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { DeletedSeries } from '../../../src/server/prometheus/deleted-series.ts'
 
 it('releases idle series once more for a deletion during the wait', async () => {

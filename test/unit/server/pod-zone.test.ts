@@ -1,11 +1,11 @@
 // The zone of a pod: from its own label, or from that of its machine.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../../src/core/ports/simulated/http.ts'
 import { podZone } from '../../../src/server/hive/pod-zone.ts'
 
 const onMachine = { PROMHIVE_POD_ZONE: '', PROMHIVE_KUBERNETES_NODE: 'm1' }

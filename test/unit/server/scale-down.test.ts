@@ -1,11 +1,11 @@
 // Whether a pod that ends comes back: what a StatefulSet says.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { utf8Bytes } from '../../../src/core/base/bytes.ts'
+import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../../src/core/ports/simulated/http.ts'
 import { isScaledAway } from '../../../src/server/hive/scale-down.ts'
 
 it.each([

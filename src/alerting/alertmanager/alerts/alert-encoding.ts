@@ -1,9 +1,9 @@
 // An alert in the file `alerts` and in messages between nodes: its length as a varint, a CRC-32C, and its fields as
 // MessagePack.
-import { encodeDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { freePacked, msgpackCodec } from '../../../protocols/msgpack.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import type { Labels } from '../../model/labels.ts'
+import { encodeDelimited } from '../../../../protocols/alertmanager/delimited.ts'
+import { freePacked, msgpackCodec } from '../../../../protocols/msgpack.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import type { Alert, AlertIdentity } from './alert.ts'
 
 type Encoded = Omit<Alert, 'identity'> & Readonly<{ labels: Labels }>

@@ -1,9 +1,9 @@
 // All alerts, each in its last version. Resolved alerts stay until the next sweep; groups keep those whose end they
 // have yet to send.
-import { assert } from '../../base/assert.ts'
-import type { Labels } from '../../model/labels.ts'
-import { labelsEqual, labelsKey, labelValue } from '../../model/labels.ts'
-import { limitForTenant } from '../../base/memory/tenant-reserve.ts'
+import { assert } from '../../../core/base/assert.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { labelsEqual, labelsKey, labelValue } from '../../../core/model/labels.ts'
+import { limitForTenant } from '../../../core/base/memory/tenant-reserve.ts'
 import { AlertIdentity, isResolved, mergeAlert, type Alert } from './alert.ts'
 
 export type AlertLimits = Readonly<{

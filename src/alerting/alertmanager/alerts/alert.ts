@@ -1,11 +1,11 @@
 // An alert as an Alertmanager holds it. Its labels identify the alert; all other fields are from its senders' last
 // updates.
-import { fnv1a } from '../../model/label-bytes.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { xxhash64 } from '../../base/xxhash64.ts'
-import { compareText, labelsKey, labelValue, type Labels } from '../../model/labels.ts'
-import type { AlertOrigin } from '../../model/alerts/origin.ts'
-import type { Moment } from '../../model/moment.ts'
+import { fnv1a } from '../../../core/model/label-bytes.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { xxhash64 } from '../../../core/base/xxhash64.ts'
+import { compareText, labelsKey, labelValue, type Labels } from '../../../core/model/labels.ts'
+import type { AlertOrigin } from '../../../core/model/alerts/origin.ts'
+import type { Moment } from '../../../core/model/moment.ts'
 
 export type Alert = Readonly<{
   identity: AlertIdentity

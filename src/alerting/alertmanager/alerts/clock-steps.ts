@@ -1,8 +1,8 @@
 // Alerts have wall times, because senders and receivers read them. When the wall clock steps, the stored times are
 // moved with it. Otherwise a step ahead would resolve firing alerts, and a step back would make resolved alerts fire
 // again.
-import { momentOf } from '../../model/moment.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { momentOf } from '../../../core/model/moment.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 import { hasEnded } from './versions.ts'
 

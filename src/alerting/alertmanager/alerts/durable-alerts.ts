@@ -5,9 +5,9 @@
 // heard, because this process was down, suspended or partitioned. Then the alert is renewed instead. A renewal is
 // local: it has no new version. It is no confirmation either, so the alert is held (alert.ts) from the time at which it
 // would have expired.
-import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import type { Labels } from '../../model/labels.ts'
-import { momentOf } from '../../model/moment.ts'
+import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { momentOf } from '../../../core/model/moment.ts'
 import { StateFile } from '../state-file.ts'
 import type { GossipedState, StateOptions } from '../state-options.ts'
 import { decodeAlert, encodeAlert, encodeAlerts } from './alert-encoding.ts'

@@ -1,8 +1,8 @@
 // An alert as a sender posts it: missing fields are filled in, and the alert is checked.
 // Source: alertmanager api/v2/api.go postAlertsHandler, alert/alert.go Validate.
-import type { AlertOrigin } from '../../model/alerts/origin.ts'
-import { quote, type Labels } from '../../model/labels.ts'
-import { isZeroMoment, momentOf, type Moment } from '../../model/moment.ts'
+import type { AlertOrigin } from '../../../core/model/alerts/origin.ts'
+import { quote, type Labels } from '../../../core/model/labels.ts'
+import { isZeroMoment, momentOf, type Moment } from '../../../core/model/moment.ts'
 import { isLabelName, type MatcherMode } from '../matching/matchers.ts'
 import type { Alert, AlertIdentity } from './alert.ts'
 

@@ -1,7 +1,7 @@
 // Orders the updates of an alert, so that all nodes of a hive keep the same one in whichever order they arrive.
 // A version is the time at which the sender observed the alert's state, or one more than the previous version if that
 // is later.
-import { labelsEqual } from '../../model/labels.ts'
+import { labelsEqual } from '../../../core/model/labels.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 
 /**

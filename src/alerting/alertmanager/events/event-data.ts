@@ -1,14 +1,14 @@
 // What the event recorder writes of each event: the JSON of Alertmanager's events/v2/events.proto, as protobuf's own
 // encoder writes it. Integers of 64 bits are strings, and empty fields are left out.
-import { labelsToObject, type Labels } from '../../model/labels.ts'
-import { printMoment, momentOf, type Moment } from '../../model/moment.ts'
-import type { Matcher, MatchKind } from '../../model/matcher.ts'
+import { labelsToObject, type Labels } from '../../../core/model/labels.ts'
+import { printMoment, momentOf, type Moment } from '../../../core/model/moment.ts'
+import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
 import { isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import { printMatcher } from '../matching/matchers.ts'
 import type { Inhibition } from '../muting/inhibition.ts'
 import type { NotificationReason } from '../notification.ts'
 import { filled } from '../receivers/exchange.ts'
-import { hexOf, sha256 } from '../../base/digests.ts'
+import { hexOf, sha256 } from '../../../core/base/digests.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { Silence } from '../shared-state.ts'
 

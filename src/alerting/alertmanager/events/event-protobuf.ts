@@ -1,6 +1,6 @@
 // Encodes the JSON events of event-data.ts as protobuf, with the fields of Alertmanager's
 // proto/eventrecorder/events/v2/events.proto.
-import { protoFile } from '../../../protocols/proto-file.ts'
+import { protoFile } from '../../../../protocols/proto-file.ts'
 
 const eventType = protoFile(`
   message Event { Time timestamp = 1; string instance = 2; Data data = 3; uint64 cluster_position = 4; }

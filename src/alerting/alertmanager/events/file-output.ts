@@ -1,8 +1,8 @@
 // Events as lines of a file. While events arrive, the file is reopened once a second,
 // so that a new file replaces one that logrotate has moved away.
-import type { Clock } from '../../ports/clock.ts'
-import type { LineFile, LinesLost, OpenLineFile } from '../../ports/line-file.ts'
-import { messageOf } from '../../base/errors.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { LineFile, LinesLost, OpenLineFile } from '../../../core/ports/line-file.ts'
+import { messageOf } from '../../../core/base/errors.ts'
 import type { EventOutput } from './output.ts'
 
 const openMsMax = 1_000

@@ -4,13 +4,13 @@
 //   write ─▶ queue ─▶ batch ─▶ producer ─▶ delivered, or refused for good
 //                       ▲          │ any other failure
 //                       └── wait ──┘
-import { utf8Bytes } from '../../base/bytes.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { KafkaFailure, KafkaProducer, KafkaRecord, OpenKafkaProducer } from '../../ports/kafka.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { KafkaFailure, KafkaProducer, KafkaRecord, OpenKafkaProducer } from '../../../core/ports/kafka.ts'
 import { eventProtobuf } from './event-protobuf.ts'
 import type { EventOutput, KafkaOutputOptions } from './output.ts'
-import { doubledWaitMs } from '../../base/back-off.ts'
+import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
 /** Wait before a batch is sent, because events often come in groups. */
 const lingerMs = 5

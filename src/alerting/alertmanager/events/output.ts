@@ -1,6 +1,6 @@
 // Outputs of the event recorder: their options in the configuration, and the interface of an open output.
-import type { HttpClientOptions } from '../../model/http-options.ts'
-import type { KafkaProducerOptions } from '../../ports/kafka.ts'
+import type { HttpClientOptions } from '../../../core/model/http-options.ts'
+import type { KafkaProducerOptions } from '../../../core/ports/kafka.ts'
 
 export type WebhookOutputOptions = Readonly<{
   name: string

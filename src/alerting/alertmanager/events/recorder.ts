@@ -1,23 +1,23 @@
 // The event recorder writes each event of alerts and silences as JSON to files, standard output, web servers and Kafka.
 // Alerting never waits for an output: one that cannot keep up loses events, which are counted. Source: alertmanager
 // eventrecorder/recorder.go.
-import { messageOf } from '../../base/errors.ts'
-import { isShortage } from '../../base/file-errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
-import { momentOf } from '../../model/moment.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
-import type { Http } from '../../ports/http.ts'
-import type { OpenKafkaProducer } from '../../ports/kafka.ts'
-import type { OpenLineFile } from '../../ports/line-file.ts'
-import { randomId, type Random } from '../../ports/random.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { isShortage } from '../../../core/base/file-errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { MetricsRegistry } from '../../../core/base/metrics.ts'
+import { momentOf } from '../../../core/model/moment.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
+import type { Http } from '../../../core/ports/http.ts'
+import type { OpenKafkaProducer } from '../../../core/ports/kafka.ts'
+import type { OpenLineFile } from '../../../core/ports/line-file.ts'
+import { randomId, type Random } from '../../../core/ports/random.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { timestamp, type EventData } from './event-data.ts'
 import { FileOutput } from './file-output.ts'
 import { KafkaOutput } from './kafka-output.ts'
 import { noEventOutputs, type EventOutput, type EventOutputOptions, type KafkaOutputOptions } from './output.ts'
 import { WebhookOutput } from './webhook-output.ts'
-import { utf8Length } from '../../base/bytes.ts'
+import { utf8Length } from '../../../core/base/bytes.ts'
 
 export type RecorderDependencies = Readonly<{
   clock: Clock

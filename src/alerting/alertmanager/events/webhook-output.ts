@@ -3,15 +3,15 @@
 //   write ─▶ queue ─▶ some requests at a time ─▶ 2xx
 //                              ▲          │ else, a few times
 //                              └── wait ──┘
-import { Cancel } from '../../base/cancel.ts'
-import { messageOf } from '../../base/errors.ts'
-import { utf8Bytes, utf8Length } from '../../base/bytes.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
-import type { Http, HttpClient } from '../../ports/http.ts'
-import { withoutCredentials } from '../../model/net/url.ts'
+import { Cancel } from '../../../core/base/cancel.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { utf8Bytes, utf8Length } from '../../../core/base/bytes.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
+import type { Http, HttpClient } from '../../../core/ports/http.ts'
+import { withoutCredentials } from '../../../core/model/net/url.ts'
 import type { EventOutput, WebhookOutputOptions } from './output.ts'
-import { doubledWaitMs } from '../../base/back-off.ts'
+import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
 /** Most events that wait, unless one batch takes more. */
 const waitingMax = 1_024

@@ -1,7 +1,7 @@
 // Alertmanager's first syntax of matchers: `{foo = "bar", dings != "bums", }`.
 // Names are of the legacy alphabet; values may stand without quotes.
 // Source: alertmanager pkg/labels/parse.go.
-import type { Matcher, MatchKind } from '../../model/matcher.ts'
+import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
 
 /** The matchers of a text, or why it cannot be parsed. */
 export type ParsedMatchers =

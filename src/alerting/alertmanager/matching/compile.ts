@@ -1,7 +1,7 @@
 // Compiles matchers as Alertmanager does. Its `.` matches no line break, while that of PromQL does.
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatcher, type CompiledMatcher } from '../../model/matching.ts'
-import { compileRegex } from '../../model/regex.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatcher, type CompiledMatcher } from '../../../core/model/matching.ts'
+import { compileRegex } from '../../../core/model/regex.ts'
 
 /** @throws PromhiveError BAD_REQUEST if the pattern is invalid. */
 export function compileAlertMatcher(matcher: Matcher): CompiledMatcher {

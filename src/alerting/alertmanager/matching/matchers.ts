@@ -1,10 +1,17 @@
 // Matchers as an Alertmanager reads them: in configuration, filters and silences. There are two syntaxes.
 // If a text has a different meaning in each, the older syntax wins, so that no route changes silently. Source:
 // alertmanager matcher/compat.
-import { messageOf } from '../../base/errors.ts'
-import { compareText, isLegacyLabelName, isUtf8Name, labelValue, quote, type Labels } from '../../model/labels.ts'
-import type { Matcher, MatchKind } from '../../model/matcher.ts'
-import { checkPatterns, type CompiledMatcher } from '../../model/matching.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import {
+  compareText,
+  isLegacyLabelName,
+  isUtf8Name,
+  labelValue,
+  quote,
+  type Labels,
+} from '../../../core/model/labels.ts'
+import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
+import { checkPatterns, type CompiledMatcher } from '../../../core/model/matching.ts'
 import { parseClassicMatcher, parseClassicMatchers, type ParsedMatchers } from './classic-matchers.ts'
 import { compileAlertMatcher } from './compile.ts'
 import { isReservedName, parseUtf8Matchers } from './utf8-matchers.ts'

@@ -1,7 +1,7 @@
 // Alertmanager's second syntax of matchers, in which names may be any UTF-8: `{"Σ label"="x y", foo=~bar}`. Names and
 // values need no quotes unless they contain white space or one of {}!=~,\"'`; quoted ones have Go's escapes. Source:
 // alertmanager matcher/parse.
-import type { Matcher, MatchKind } from '../../model/matcher.ts'
+import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
 import { unquote } from '../../template/literals.ts'
 import type { ParsedMatchers } from './classic-matchers.ts'
 

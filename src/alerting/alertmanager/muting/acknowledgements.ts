@@ -15,8 +15,11 @@
 // - `alert.startsAt` and `latestStartMs(alert)`: the earliest and the latest that senders have reported for the alert;
 // - an acknowledgement's `firingSinceMs`: the alert's latest start when it was acknowledged;
 // - an acknowledgement's `startsAtMs`: when the user acknowledged it.
-import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
-import { labelPairs, labelsFrom } from '../../model/labels.ts'
+import {
+  parseAcknowledgementComment,
+  printAcknowledgementComment,
+} from '../../../../protocols/http/acknowledgements.ts'
+import { labelPairs, labelsFrom } from '../../../core/model/labels.ts'
 import { AlertIdentity, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences } from '../shared-state.ts'
 

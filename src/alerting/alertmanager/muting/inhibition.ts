@@ -1,8 +1,8 @@
 // Inhibition: alerts that mute other alerts. Source alerts are indexed by the values of a rule's `equal` labels, so
 // that a look-up costs the same however many there are.
 // Source: alertmanager inhibit/inhibit.go.
-import { labelValue, type Labels } from '../../model/labels.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import { labelValue, type Labels } from '../../../core/model/labels.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import { matchesAll } from '../matching/matchers.ts'
 import { ruleIndex } from './rule-index.ts'

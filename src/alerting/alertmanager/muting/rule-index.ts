@@ -1,8 +1,8 @@
 // Finds the few rules whose matchers an alert can satisfy. This is quick because most rules require one exact value of
 // a label.
-import type { Labels } from '../../model/labels.ts'
-import { addTo, pushTo } from '../../base/multi-map.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { addTo, pushTo } from '../../../core/base/multi-map.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { matchesAll } from '../matching/matchers.ts'
 
 /** @returns a function that finds the rules whose matchers all match, in their order. */

@@ -1,7 +1,7 @@
 // Named time intervals. A route is muted within its mute intervals, or outside of its active ones. Source: alertmanager
 // timeinterval.
-import { calendarDay, daysInMonth } from '../../base/calendar.ts'
-import { localZone, timeZone, utc } from '../../base/time-zone.ts'
+import { calendarDay, daysInMonth } from '../../../core/base/calendar.ts'
+import { localZone, timeZone, utc } from '../../../core/base/time-zone.ts'
 
 /** Both ends are part of the range. */
 export type InclusiveRange = Readonly<{ begin: number; end: number }>

@@ -2,12 +2,12 @@
 // They only explain notifications: a crash may lose the last minutes, and an unreadable file is ignored.
 //
 //   {"alerts": [["alertname", "Down", …], …], "groups": [["{}:{…}", [{"kind": "sent", …, "alerts": [0, …]}, …]], …]}
-import { utf8Bytes } from '../../base/bytes.ts'
-import { messageOf } from '../../base/errors.ts'
-import { isShortage } from '../../base/file-errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { isShortage } from '../../../core/base/file-errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { AlertIdentity } from '../alerts/alert.ts'
 import type { Decision, Decisions } from './decisions.ts'
 

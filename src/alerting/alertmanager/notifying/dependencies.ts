@@ -1,8 +1,8 @@
 // What the notification pipeline needs from the rest of the Alertmanager. These objects outlive a reload of the
 // configuration. Peers are the Alertmanagers of a cluster, which notify in turns to avoid duplicates.
-import type { Logger } from '../../base/logger.ts'
-import type { Rng } from '../../base/rng.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Rng } from '../../../core/base/rng.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { Alert } from '../alerts/alert.ts'
 import type { EventRecorder } from '../events/recorder.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'

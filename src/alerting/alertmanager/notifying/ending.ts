@@ -1,6 +1,6 @@
 // Ends notifying in two steps: first waits and retries end, then running requests are aborted.
-import { Cancel, type Cancellation } from '../../base/cancel.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { Cancel, type Cancellation } from '../../../core/base/cancel.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 
 export class Ending {
   readonly #clock: Pick<Clock, 'sleep'>

@@ -2,10 +2,10 @@
 // asks for a pause.
 //
 //   open ──429 or Retry-After──▶ closed for as long as asked ──▶ open for twice as many as were accepted before
-import type { Cancellation } from '../../base/cancel.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
-import { assert } from '../../base/assert.ts'
-import { doubledWaitMs } from '../../base/back-off.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
 /** Notifications sent at a time, so that a thousand groups that are due together do not open a thousand connections. */
 const inFlightMax = 64

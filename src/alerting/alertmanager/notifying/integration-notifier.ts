@@ -17,9 +17,9 @@
 // - followed alert: an acknowledged or silenced alert whose resolution must still be sent (group-snapshot.ts).
 // - held alert: not resolved, but no sender or rule confirms that it still fires. It causes no repeats.
 // - leaving: the pipeline is stopping, so all waits end and no attempt begins (ending.ts).
-import { assert } from '../../base/assert.ts'
-import { Cancel } from '../../base/cancel.ts'
-import type { Labels } from '../../model/labels.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { Cancel } from '../../../core/base/cancel.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { compareAlerts, isResolved, type Alert } from '../alerts/alert.ts'
 import { notified } from '../events/event-data.ts'
 import type {

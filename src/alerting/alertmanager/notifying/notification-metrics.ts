@@ -1,5 +1,5 @@
 // Metrics of notifications, named as Alertmanager's. Source: alertmanager notify/metrics.go.
-import type { MetricsRegistry } from '../../base/metrics.ts'
+import type { MetricsRegistry } from '../../../core/base/metrics.ts'
 import { failureReasons, fallbackReasons, type Fallback, type FailureReason, type Receiver } from '../notification.ts'
 
 export type SuppressionReason = 'silence' | 'inhibition' | 'mute_time_interval' | 'active_time_interval'

@@ -13,7 +13,7 @@
 // `log` is the notification log, which later flushes read. `decisions`, `incidents` and `events` record for users what
 // has happened. `peer` is this Alertmanager in its cluster: `settled` resolves when it knows the other peers, and
 // `position` is the number of peers before it.
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../../core/base/errors.ts'
 import type { Alert, AlertIdentity } from '../alerts/alert.ts'
 import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../events/event-data.ts'
 import type { Receiver } from '../notification.ts'

@@ -7,10 +7,10 @@
 // Announcements are leases: they are neither stored nor revoked, so a peer that dies holds nothing back. Peers that do
 // not know this state ignore it. A message is the JSON text [‹name of the peer›, [‹hash of receiver and group›, …]],
 // preceded by its length.
-import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { xxhash64 } from '../../base/xxhash64.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { encodeDelimited, splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { xxhash64 } from '../../../core/base/xxhash64.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { GossipedState } from '../state-options.ts'
 
 const announceEveryMs = 1_000

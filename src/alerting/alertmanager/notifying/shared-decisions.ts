@@ -1,6 +1,6 @@
 // Shares the results of notifications between the nodes of a hive, so that each can explain a page, also after its
 // sender has gone. All other decisions are made by every node itself.
-import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { encodeDelimited, splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
 import type { AlertStore } from '../alerts/alert-store.ts'
 import type { GossipedState } from '../state-options.ts'
 import { decodeDecisions, encodeDecisions } from './decisions-file.ts'

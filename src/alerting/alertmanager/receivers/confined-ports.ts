@@ -1,7 +1,7 @@
 // The ports of saved receivers. Destinations are checked for each request, because templates and redirects choose them
 // only then.
-import { PromhiveError } from '../../base/errors.ts'
-import { printAddress } from '../../model/net/address.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { printAddress } from '../../../core/model/net/address.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
 import type { Destinations } from './destinations.ts'
 

@@ -1,7 +1,7 @@
 // Remembers the recipients that a mail server has refused for now (4xx) while it accepted others, so that a retry goes
 // only to them. This state is in memory: after a reload or restart, and on another peer, the other recipients get the
 // mail once more.
-import { hexOf, sha256 } from '../../base/digests.ts'
+import { hexOf, sha256 } from '../../../core/base/digests.ts'
 import type { Notification } from '../notification.ts'
 
 /**

@@ -1,8 +1,8 @@
 // The servers to which saved receivers may connect. Their authors are not administrators, and could otherwise reach
 // every internal service.
-import { PromhiveError } from '../../base/errors.ts'
-import { quote } from '../../model/labels.ts'
-import { parseHttpUrl } from '../../ports/http-url.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { quote } from '../../../core/model/labels.ts'
+import { parseHttpUrl } from '../../../core/ports/http-url.ts'
 
 const flag = '--alertmanager.allowed-destination'
 const defaultPorts: Readonly<Record<string, string>> = {

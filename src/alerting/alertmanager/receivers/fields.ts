@@ -1,10 +1,10 @@
 // Types of values that only receivers have: URLs of web servers, secret URLs, templates.
-import { Secret } from '../../base/secret.ts'
-import { quote } from '../../model/labels.ts'
-import { httpClientConfig } from '../../schema/http-client.ts'
-import { always, bool, field, filePath, optional, secret, struct, text } from '../../schema/schema.ts'
-import type { Field, Report, Schema } from '../../schema/schema.ts'
-import { parseGoUrl, redactUrl } from '../../model/net/url.ts'
+import { Secret } from '../../../core/base/secret.ts'
+import { quote } from '../../../core/model/labels.ts'
+import { httpClientConfig } from '../../../core/schema/http-client.ts'
+import { always, bool, field, filePath, optional, secret, struct, text } from '../../../core/schema/schema.ts'
+import type { Field, Report, Schema } from '../../../core/schema/schema.ts'
+import { parseGoUrl, redactUrl } from '../../../core/model/net/url.ts'
 
 /** The problem with the URL of a web server, or null. @see alertmanager config/common ParseURL */
 function webUrlProblem(address: string): string | null {

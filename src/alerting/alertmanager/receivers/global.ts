@@ -1,8 +1,8 @@
 // The defaults that receivers inherit from `global:`. Source: alertmanager config.GlobalConfig.
-import { httpClientConfig, tlsConfig } from '../../schema/http-client.ts'
-import type { Secret } from '../../base/secret.ts'
-import { always, bool, field, optional, text } from '../../schema/schema.ts'
-import type { FieldsValue, Report } from '../../schema/schema.ts'
+import { httpClientConfig, tlsConfig } from '../../../core/schema/http-client.ts'
+import type { Secret } from '../../../core/base/secret.ts'
+import { always, bool, field, optional, text } from '../../../core/schema/schema.ts'
+import type { FieldsValue, Report } from '../../../core/schema/schema.ts'
 import { atMostOne, hostPort, isGiven, secretOrFile, secretUrl, webUrl } from './fields.ts'
 
 /** The API method for app tokens, whose messages can be changed later. */

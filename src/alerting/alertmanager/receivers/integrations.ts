@@ -1,6 +1,6 @@
 // All kinds of integrations, by their names in metrics and in the notification log.
 // Each file defines the keys of the entries in `<name>_configs`, and sends the notifications.
-import type { HttpClientValue } from '../../schema/http-client.ts'
+import type { HttpClientValue } from '../../../core/schema/http-client.ts'
 import { dingtalk } from './integrations/dingtalk.ts'
 import { discord } from './integrations/discord.ts'
 import { email } from './integrations/email.ts'

@@ -2,9 +2,9 @@
 // message.
 //
 //   full message ──content refused, or a template fails──▶ plain form ──refused too──▶ the first failure
-import { messageOf } from '../../base/errors.ts'
-import { toHttpClientOptions } from '../../schema/http-client.ts'
-import { defaultHttpClientOptions } from '../../model/http-options.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { toHttpClientOptions } from '../../../core/schema/http-client.ts'
+import { defaultHttpClientOptions } from '../../../core/model/http-options.ts'
 import type { Fallback, Receiver, ReceiverData, SendResult } from '../notification.ts'
 import { SendFailure } from './failure.ts'
 import { type AnyEntry, namedIntegrations } from './integrations.ts'

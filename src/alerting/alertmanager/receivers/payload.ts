@@ -1,8 +1,8 @@
 // Structures of the configuration whose texts are templates: a webhook's own payload, PagerDuty's details, Jira's
 // fields.
-import { resolveScalar } from '../../yaml/scalar.ts'
-import { parseYaml } from '../../yaml/tree.ts'
-import type { YamlNode } from '../../yaml/tree.ts'
+import { resolveScalar } from '../../../core/yaml/scalar.ts'
+import { parseYaml } from '../../../core/yaml/tree.ts'
+import type { YamlNode } from '../../../core/yaml/tree.ts'
 import type { Texts } from './texts.ts'
 
 /**

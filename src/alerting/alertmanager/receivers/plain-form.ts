@@ -1,7 +1,7 @@
 // The last resort of a notification: its status, alert names, labels and link, written without any template.
 // It replaces a text whose template fails, and the whole message if the service refuses the content.
-import { escapeQuery } from '../../base/escapes.ts'
-import { labelPairs, labelValue, type Labels } from '../../model/labels.ts'
+import { escapeQuery } from '../../../core/base/escapes.ts'
+import { labelPairs, labelValue, type Labels } from '../../../core/model/labels.ts'
 import type { Notification } from '../notification.ts'
 import { commonLabels, escapedReceiver, statusOf } from '../templates/data.ts'
 import type { SendFailure } from './failure.ts'

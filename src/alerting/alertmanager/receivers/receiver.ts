@@ -1,8 +1,8 @@
 // One entry of `receivers:`, and the options that its integrations inherit from `global:`.
 // Source: alertmanager config.Receiver and Config.UnmarshalYAML.
-import { always, field, list, map, struct, text } from '../../schema/schema.ts'
-import type { Field, Reader, Report, ValueOf } from '../../schema/schema.ts'
-import { quote } from '../../model/labels.ts'
+import { always, field, list, map, struct, text } from '../../../core/schema/schema.ts'
+import type { Field, Reader, Report, ValueOf } from '../../../core/schema/schema.ts'
+import { quote } from '../../../core/model/labels.ts'
 import type { ReceiverGlobals } from './global.ts'
 import { type AnyEntry, type integrations, namedIntegrations } from './integrations.ts'
 

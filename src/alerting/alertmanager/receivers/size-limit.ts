@@ -1,5 +1,5 @@
 // Size limits of services, and the search for the most that fits into one.
-import { utf8Length } from '../../base/bytes.ts'
+import { utf8Length } from '../../../core/base/bytes.ts'
 
 export type SizeLimit = Readonly<{
   max: number

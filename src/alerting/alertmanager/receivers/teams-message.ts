@@ -1,11 +1,11 @@
 // Sends a message to Microsoft Teams, whose connectors report failures in the body of a response with status 200.
 // Source: https://learn.microsoft.com/microsoftteams/platform/webhooks-and-connectors/how-to/connectors-using
-import type { HttpClient } from '../../ports/http.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
 import { accept, contentStatuses, exchange, jsonText, reasonOf } from './exchange.ts'
 import { SendFailure } from './failure.ts'
 import type { Attempt } from './dependencies.ts'
 import { markdown, type Markup, withoutNamedLinks } from './markup.ts'
-import { utf8Length } from '../../base/bytes.ts'
+import { utf8Length } from '../../../core/base/bytes.ts'
 
 /**
  * Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again

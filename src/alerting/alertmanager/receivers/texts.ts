@@ -5,7 +5,7 @@
 // - `fill`: the attempt fails, because nothing can be sent without an address.
 //
 // A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
-import type { Logger } from '../../base/logger.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 import { escapeHtml } from '../../template/escape-text.ts'
 import type { Expansion } from '../../template/expand.ts'
 import type { Fallback, Notification } from '../notification.ts'

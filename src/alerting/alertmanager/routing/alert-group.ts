@@ -1,5 +1,5 @@
 // Alerts of one route that share their notifications.
-import { quote, type Labels } from '../../model/labels.ts'
+import { quote, type Labels } from '../../../core/model/labels.ts'
 import type { Alert, AlertIdentity } from '../alerts/alert.ts'
 import type { Route } from './route.ts'
 

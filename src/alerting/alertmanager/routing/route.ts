@@ -1,8 +1,8 @@
 // The routing tree: which receivers an alert goes to, and how alerts are grouped. Source: alertmanager
 // dispatch/route.go.
-import { appendAll } from '../../base/append-all.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { matchesAll, printMatchers } from '../matching/matchers.ts'
 
 /** A node as configured. Null fields are inherited from the parent node. */

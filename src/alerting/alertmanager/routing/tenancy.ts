@@ -1,6 +1,6 @@
 // Adapts routes and inhibition rules to tenants, so that the alerts of one tenant do not change the notifications of
 // another.
-import { equals, type Matcher } from '../../model/matcher.ts'
+import { equals, type Matcher } from '../../../core/model/matcher.ts'
 import { compileAlertMatcher } from '../matching/compile.ts'
 import type { InhibitRuleOptions } from '../muting/inhibition.ts'
 import { Route, type RouteOptions } from './route.ts'

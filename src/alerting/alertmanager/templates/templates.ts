@@ -1,10 +1,10 @@
 // Notification templates: the default ones, those of the user's files, which replace them,
 // and the texts of the configuration that call them.
-import { utc } from '../../base/time-zone.ts'
-import type { TimeZone } from '../../base/time-zone.ts'
-import { labelsFrom } from '../../model/labels.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { utc } from '../../../core/base/time-zone.ts'
+import type { TimeZone } from '../../../core/base/time-zone.ts'
+import { labelsFrom } from '../../../core/model/labels.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { defaultExpandLimits, expandNow, parseTemplate } from '../../template/expand.ts'
 import type { Expansion, ParsedTemplate, Template } from '../../template/expand.ts'
 import { escapeTemplate } from '../../template/html-template.ts'

@@ -4,12 +4,12 @@
 //   the selector                                   the metric of its targets      the metric
 //
 // A selector is current if it has a sample within the lookback, and empty otherwise.
-import type { EmptySelector } from '../../../protocols/bus/status.ts'
-import { suggestionOf } from '../../../protocols/http/similar-names.ts'
-import { isLegacyMetricName, metricNameLabel, quote } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import { printMatcher } from '../../promql/print.ts'
+import type { EmptySelector } from '../../../../protocols/bus/status.ts'
+import { suggestionOf } from '../../../../protocols/http/similar-names.ts'
+import { isLegacyMetricName, metricNameLabel, quote } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { printMatcher } from '../../../promql/print.ts'
 import { exactName } from './needs.ts'
 import { renamedNames } from './renamed-names.ts'
 import { precisionMs, type Selector, type StoredSeries } from './stored-series.ts'

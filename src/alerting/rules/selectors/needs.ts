@@ -1,10 +1,10 @@
 // Finds the selectors without whose series an expression has no result.
 // A need is a tree of such selectors: `a / b` needs all of its parts, `a or b` needs any of them, and `absent(a)` needs
 // nothing. The checks of rules use this to find rules that cannot fire.
-import { labelValue, metricNameLabel } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import type { Binary, DurationExpr, Expr, VectorSelector } from '../../promql/ast.ts'
-import { childrenOf } from '../../promql/walk.ts'
+import { labelValue, metricNameLabel } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import type { Binary, DurationExpr, Expr, VectorSelector } from '../../../promql/ast.ts'
+import { childrenOf } from '../../../promql/walk.ts'
 import type { RuleOptions } from '../options.ts'
 
 /** Calculated durations are rare, and count as none. */

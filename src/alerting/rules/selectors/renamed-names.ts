@@ -1,5 +1,5 @@
 // Suggests the new name of a metric that a rule no longer finds, for example after an upgrade of its exporter.
-import { nearNames } from '../../../protocols/http/similar-names.ts'
+import { nearNames } from '../../../../protocols/http/similar-names.ts'
 
 const namesMax = 10
 /** Comparing two names takes time in proportion to the product of their lengths, so longer ones are left out. */

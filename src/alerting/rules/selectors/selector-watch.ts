@@ -1,5 +1,5 @@
 // Follows one selector, which any number of rules may share, and decides when it is checked again.
-import type { EmptySelector } from '../../../protocols/bus/status.ts'
+import type { EmptySelector } from '../../../../protocols/bus/status.ts'
 import { diagnose, selectorText, stillHolds, type Diagnosis } from './diagnosis.ts'
 import type { Selector, StoredSeries } from './stored-series.ts'
 import { lackingSource, type ExpectedSource } from './vanishing.ts'

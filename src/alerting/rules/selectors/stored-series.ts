@@ -1,10 +1,10 @@
 // Reads the storage for the checks that find out why a selector has no series. It uses the index and single samples,
 // and runs no PromQL.
-import { onFirstUse } from '../../base/first-use.ts'
-import { labelPairs, metricNameLabel, type Labels } from '../../model/labels.ts'
-import { equals, type Matcher } from '../../model/matcher.ts'
-import { narrowedSelector } from '../../model/scope.ts'
-import { nativeMatchers } from '../../promql/native-as-classic.ts'
+import { onFirstUse } from '../../../core/base/first-use.ts'
+import { labelPairs, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
+import { equals, type Matcher } from '../../../core/model/matcher.ts'
+import { narrowedSelector } from '../../../core/model/scope.ts'
+import { nativeMatchers } from '../../../promql/native-as-classic.ts'
 
 export type Selector = readonly Matcher[]
 /** The series of any of the selectors, in a closed range. `limit` applies to each storage worker, and is 0 for all. */

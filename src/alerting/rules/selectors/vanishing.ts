@@ -5,9 +5,9 @@
 //     counts for a target that has replaced the former ones, as the pods of a new version do;
 //   - and is up now, without any series of that name.
 // All of this is read from samples, so every process comes to the same result, whenever it starts.
-import { labelValue, metricName, metricNameLabel } from '../../model/labels.ts'
-import { equals } from '../../model/matcher.ts'
-import { matcherOfValues } from '../../model/scope.ts'
+import { labelValue, metricName, metricNameLabel } from '../../../core/model/labels.ts'
+import { equals } from '../../../core/model/matcher.ts'
+import { matcherOfValues } from '../../../core/model/scope.ts'
 import { exactName } from './needs.ts'
 import { renamedNames } from './renamed-names.ts'
 import { precisionMs, type InstantSample, type Selector, type StoredSeries } from './stored-series.ts'

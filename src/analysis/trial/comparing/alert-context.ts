@@ -1,9 +1,9 @@
 // A trial runs Promhive beside a Prometheus. This file decides how far their alerts may differ although both work
 // correctly: by a tolerance in time, or because the trial lacks samples (a handicap).
-import type { AlertStatus, RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import { largest } from '../../base/extremes.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { labelPairs, labelValue, withoutLabels } from '../../model/labels.ts'
+import type { AlertStatus, RuleGroupStatus } from '../../../../protocols/bus/status.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import { parseDuration } from '../../../core/model/duration.ts'
+import { labelPairs, labelValue, withoutLabels } from '../../../core/model/labels.ts'
 import type { AlertContext } from './alerts.ts'
 import { impairedRules, whySeriesAreMissing, type ScrapingState } from './scraping-state.ts'
 

@@ -5,9 +5,9 @@
 // (one-sided-alerts.ts).
 //
 // An episode's verdict can only get worse: from equal to unknown (`notCompared`), and from either to different.
-import type { AlertStatus } from '../../../protocols/bus/status.ts'
-import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
-import { labelsKey, labelValue, printLabels, withLabel, type Labels } from '../../model/labels.ts'
+import type { AlertStatus } from '../../../../protocols/bus/status.ts'
+import type { Comparison, Outcome } from '../../../../protocols/http/trial.ts'
+import { labelsKey, labelValue, printLabels, withLabel, type Labels } from '../../../core/model/labels.ts'
 import { graphLinks, notCompared } from './expressions.ts'
 import { OneSidedAlerts, outcomeOfStreak, type Streak } from './one-sided-alerts.ts'
 

@@ -1,6 +1,6 @@
 // Measures CPU and memory of both servers, over the periods in which they scrape the same targets and the trial reads
 // no samples.
-import type { TrialReport } from '../../../protocols/http/trial.ts'
+import type { TrialReport } from '../../../../protocols/http/trial.ts'
 
 export type ProcessUsage = Readonly<{ cpuSeconds: number; memoryBytes: number }>
 export type CostReading = Readonly<{ atMs: number; ours: ProcessUsage; theirs: ProcessUsage; samplesRead: number }>

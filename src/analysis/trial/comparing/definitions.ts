@@ -1,12 +1,12 @@
 // Compares the rules that the trial has loaded with those that Prometheus runs. Paths of files may differ, and are
 // ignored.
-import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { Comparison } from '../../../protocols/http/trial.ts'
-import { printDuration } from '../../model/duration.ts'
-import { labelPairs, type Labels } from '../../model/labels.ts'
-import type { PromqlFeatures } from '../../promql/ast.ts'
-import { parseExpr } from '../../promql/parse/parse.ts'
-import { printExpr } from '../../promql/print.ts'
+import type { RuleGroupStatus } from '../../../../protocols/bus/status.ts'
+import type { Comparison } from '../../../../protocols/http/trial.ts'
+import { printDuration } from '../../../core/model/duration.ts'
+import { labelPairs, type Labels } from '../../../core/model/labels.ts'
+import type { PromqlFeatures } from '../../../promql/ast.ts'
+import { parseExpr } from '../../../promql/parse/parse.ts'
+import { printExpr } from '../../../promql/print.ts'
 
 /** A rule's name, and its settings as texts, keyed by the words that the report uses for them. */
 type Definition = Readonly<{ name: string; parts: Readonly<Record<string, string>> }>

@@ -1,14 +1,14 @@
 // Lets the engines of Promhive (`ours`) and Prometheus (`theirs`) evaluate an expression on the samples of Prometheus,
 // and compares the results. A difference is reported as such only if arriving samples, rounding and known changes
 // between versions of Prometheus do not explain it.
-import { isDifference, trialPath, type Outcome } from '../../../protocols/http/trial.ts'
-import { messageOf } from '../../base/errors.ts'
-import { callsHoltWinters } from '../../config/version-changes/applicable.ts'
-import { describeChange, isBefore } from '../../config/version-changes/changes.ts'
-import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
-import { printExpr } from '../../promql/print.ts'
-import { nodesOf } from '../../promql/walk.ts'
-import { readExpression, selectorsOf } from '../../rules/expression.ts'
+import { isDifference, trialPath, type Outcome } from '../../../../protocols/http/trial.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { callsHoltWinters } from '../../../config/version-changes/applicable.ts'
+import { describeChange, isBefore } from '../../../config/version-changes/changes.ts'
+import type { Expr, PromqlFeatures } from '../../../promql/ast.ts'
+import { printExpr } from '../../../promql/print.ts'
+import { nodesOf } from '../../../promql/walk.ts'
+import { readExpression, selectorsOf } from '../../../alerting/rules/expression.ts'
 import { hasCode } from '../source/samples.ts'
 import { knownChanges, rewritten } from './known-changes.ts'
 import { firstDifference, pointsOf, type Points } from './results.ts'

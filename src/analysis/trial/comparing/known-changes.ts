@@ -1,8 +1,8 @@
 // Reasons for which two correct engines may differ. That an expression could be affected proves nothing. So each reason
 // has a rewrite that avoids it, and counts only if both engines agree on the rewritten expression.
-import type { Outcome } from '../../../protocols/http/trial.ts'
-import { describeChange, versionChanges, type VersionChangeId } from '../../config/version-changes/changes.ts'
-import type { Expr } from '../../promql/ast.ts'
+import type { Outcome } from '../../../../protocols/http/trial.ts'
+import { describeChange, versionChanges, type VersionChangeId } from '../../../config/version-changes/changes.ts'
+import type { Expr } from '../../../promql/ast.ts'
 
 type KnownChange = Outcome &
   Readonly<{

@@ -1,6 +1,6 @@
 // Finds the rules whose brief alerts keep firing on the same single server. One such alert may be chance, because the
 // servers scrape and evaluate at different moments. But chance does not always favour the same server.
-import type { Outcome } from '../../../protocols/http/trial.ts'
+import type { Outcome } from '../../../../protocols/http/trial.ts'
 
 /** An alert that has ended. `firedOnlyIn` is null if it has fired on both servers. */
 export type EndedAlert = Readonly<{

@@ -1,12 +1,12 @@
 // A trial compares a query in two ways: whether both engines give the same result on the samples of Prometheus, and
 // whether its selectors find the same series in the storages of both servers. This file lists the selectors of each
 // query, and combines the two verdicts.
-import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import { isDifference, type Outcome } from '../../../protocols/http/trial.ts'
-import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'
-import { selectorsOf } from '../../rules/expression.ts'
-import { exactName, usuallyEmpty } from '../../rules/selectors/needs.ts'
-import type { Selector } from '../../rules/selectors/stored-series.ts'
+import type { RuleGroupStatus } from '../../../../protocols/bus/status.ts'
+import { isDifference, type Outcome } from '../../../../protocols/http/trial.ts'
+import { allFeatures, parseExpr } from '../../../promql/parse/parse.ts'
+import { selectorsOf } from '../../../alerting/rules/expression.ts'
+import { exactName, usuallyEmpty } from '../../../alerting/rules/selectors/needs.ts'
+import type { Selector } from '../../../alerting/rules/selectors/stored-series.ts'
 
 /**
  * Includes the selectors of the recording rules that a query reads, before its own. Such a rule also reads the earlier

@@ -1,5 +1,5 @@
 // Finds the first difference between two results of the query API.
-import { labelsFromObject, printSeries } from '../../model/labels.ts'
+import { labelsFromObject, printSeries } from '../../../core/model/labels.ts'
 
 type Point = readonly [seconds: number, value: unknown]
 type SeriesJson = Readonly<{

@@ -1,6 +1,6 @@
 // Compares the results of a rule. An alerting rule is quiet at almost any instant, also if it can never fire. So its
 // earlier evaluations are compared too, and the contents of ranges in which a single sample makes the difference.
-import { isDifference, type Outcome } from '../../../protocols/http/trial.ts'
+import { isDifference, type Outcome } from '../../../../protocols/http/trial.ts'
 import { atInstant } from '../engines.ts'
 import { shortRangeText, type ShortRange } from '../short-ranges.ts'
 import { compareExpression, compareResults, type Engines } from './expressions.ts'

@@ -1,5 +1,5 @@
 // What a trial scrapes and evaluates at one moment, and what it lacks only because it is a trial.
-import type { ActiveTarget, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
+import type { ActiveTarget, RuleGroupStatus, RuleStatus } from '../../../../protocols/bus/status.ts'
 import { featuresOf } from '../obstacles.ts'
 import type { PrometheusFacts } from '../source/prometheus.ts'
 import type { TargetPair } from './targets.ts'

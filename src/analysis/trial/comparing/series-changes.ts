@@ -1,7 +1,7 @@
 // Explains why a target gives other series in Promhive (`ours`) than in an older Prometheus (`theirs`). Versions differ
 // in the escaping of names, in default ports in `instance`, in the spelling of bounds (`le="1"` or `le="1.0"`), and in
 // whether they scrape native histograms.
-import type { VersionChangeId } from '../../config/version-changes/changes.ts'
+import type { VersionChangeId } from '../../../config/version-changes/changes.ts'
 import {
   labelPairs,
   labelsEqual,
@@ -12,8 +12,8 @@ import {
   metricNameLabel,
   withLabel,
   type Labels,
-} from '../../model/labels.ts'
-import { openMetricsFloat, parseGoFloat } from '../../model/number-text.ts'
+} from '../../../core/model/labels.ts'
+import { openMetricsFloat, parseGoFloat } from '../../../core/model/number-text.ts'
 
 export type Sides<T> = Readonly<{ ours: T; theirs: T }>
 /** A series that has not ended, with the time and the kind of its last sample. */

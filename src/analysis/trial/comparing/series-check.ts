@@ -2,10 +2,10 @@
 //
 // The servers scrape at different moments, and series come and go. So a series that only one server has is at first a
 // suspect. It becomes a difference if, two intervals later, it has a newer sample and the other server still lacks it.
-import type { Outcome } from '../../../protocols/http/trial.ts'
-import { largest } from '../../base/extremes.ts'
-import { describeChange, type VersionChangeId } from '../../config/version-changes/changes.ts'
-import { compareLabels, labelsKey, metricName, printSeries, type Labels } from '../../model/labels.ts'
+import type { Outcome } from '../../../../protocols/http/trial.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import { describeChange, type VersionChangeId } from '../../../config/version-changes/changes.ts'
+import { compareLabels, labelsKey, metricName, printSeries, type Labels } from '../../../core/model/labels.ts'
 import { remedies } from '../remedies.ts'
 import { notCompared } from './expressions.ts'
 import type { CurrentSeries, Sides } from './series-changes.ts'

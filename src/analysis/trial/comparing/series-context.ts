@@ -1,10 +1,10 @@
 // Traces a stored series to its target or recording rule. From that, series-check.ts learns how often the series gets a
 // sample, and what may explain that only one server has it: the circumstances of the trial (a doubt), or a change
 // between versions. In a pair of targets, `own` is that of Promhive, and `other` that of Prometheus.
-import { largest } from '../../base/extremes.ts'
-import { predates, type VersionChangeId } from '../../config/version-changes/changes.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { labelsEqual, labelsKey, metricName, valuesKey, type Labels } from '../../model/labels.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import { predates, type VersionChangeId } from '../../../config/version-changes/changes.ts'
+import { parseDuration } from '../../../core/model/duration.ts'
+import { labelsEqual, labelsKey, metricName, valuesKey, type Labels } from '../../../core/model/labels.ts'
 import { notCompared } from './expressions.ts'
 import { impairedRules, whySeriesAreMissing, type ScrapingState } from './scraping-state.ts'
 import { withFloatBounds, withoutDefaultPort, type MetricChanges } from './series-changes.ts'

@@ -1,10 +1,10 @@
 // Compares the targets of Promhive (`ours`, `own`) and Prometheus (`theirs`, `other`), and the number of series in
 // their scrapes. The servers discover and scrape at different moments, so a mismatch counts only if it lasts.
-import type { ActiveTarget } from '../../../protocols/bus/status.ts'
-import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
-import { largest, smallest } from '../../base/extremes.ts'
-import { describeChange, predates, type VersionChangeId } from '../../config/version-changes/changes.ts'
-import { parseDuration } from '../../model/duration.ts'
+import type { ActiveTarget } from '../../../../protocols/bus/status.ts'
+import type { Comparison, Outcome } from '../../../../protocols/http/trial.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
+import { describeChange, predates, type VersionChangeId } from '../../../config/version-changes/changes.ts'
+import { parseDuration } from '../../../core/model/duration.ts'
 import {
   compareText,
   labelsEqual,
@@ -14,7 +14,7 @@ import {
   printLabels,
   printSeries,
   withLabel,
-} from '../../model/labels.ts'
+} from '../../../core/model/labels.ts'
 import { graphLinks, notCompared } from './expressions.ts'
 import type { Points } from './results.ts'
 import { withoutDefaultPort } from './series-changes.ts'

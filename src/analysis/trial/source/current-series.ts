@@ -1,8 +1,8 @@
 // Reads the series that have not ended from both servers, each from its own storage.
-import type { Cancellation } from '../../base/cancel.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { Read, type Queryable } from '../../query/queryable.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { Read, type Queryable } from '../../../storage/query/queryable.ts'
 import type { CurrentSeries, Sides } from '../comparing/series-changes.ts'
 import { hasEnded } from './queryable.ts'
 import type { PrometheusSamples } from './samples.ts'

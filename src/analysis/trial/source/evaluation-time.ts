@@ -3,7 +3,7 @@
 // the sample at the start, so that `rate(recorded[1m])` with an interval of a minute finds nothing.
 //
 // The API only says when an evaluation began, a little after its timestamp. So that is read from the group's samples.
-import type { RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
+import type { RuleGroupStatus, RuleStatus } from '../../../../protocols/bus/status.ts'
 import type { Prometheus } from './prometheus.ts'
 
 type Vector = Readonly<{ result: readonly Readonly<{ value: readonly [number, string] }>[] }>

@@ -1,10 +1,10 @@
 // All requests of a trial to Prometheus pass this client, which sends few at a time, and pauses when Prometheus is slow
 // or overloaded.
-import { Cancel } from '../../base/cancel.ts'
-import { Semaphore } from '../../base/semaphore.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { HttpClient } from '../../ports/http.ts'
-import { pause } from '../../ports/pause.ts'
+import { Cancel } from '../../../core/base/cancel.ts'
+import { Semaphore } from '../../../core/base/semaphore.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
+import { pause } from '../../../core/ports/pause.ts'
 
 const concurrencyMax = 2
 const slowMs = 2_000

@@ -1,8 +1,8 @@
 // Joins the past of each series in Prometheus with its samples in the trial, because remote read lists a series once.
-import { labelsKey, type Labels } from '../../model/labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { SeriesChunks, SeriesColumns } from '../../storage/shared/operations.ts'
-import { encodeChunks } from '../../tsdb/chunks/encode.ts'
+import { labelsKey, type Labels } from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { SeriesChunks, SeriesColumns } from '../../../storage/shards/shared/operations.ts'
+import { encodeChunks } from '../../../storage/tsdb/chunks/encode.ts'
 
 export function joinSamples(past: readonly SeriesColumns[], own: readonly SeriesColumns[]): SeriesColumns[] {
   return bySeries([...past, ...own]).map((parts) => {

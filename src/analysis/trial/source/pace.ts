@@ -1,10 +1,10 @@
 // Runs the comparisons of a trial one at a time, and so slowly that they can go on for days.
 //
 // The limit is an average rate of samples read from Prometheus. After each comparison, a pause keeps to that rate.
-import type { Cancellation } from '../../base/cancel.ts'
-import { Serial } from '../../base/serial.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { pause } from '../../ports/pause.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { Serial } from '../../../core/base/serial.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { pause } from '../../../core/ports/pause.ts'
 import type { PrometheusSamples } from './samples.ts'
 
 export const samplesPerSecond = 25_000

@@ -1,12 +1,12 @@
 // Keeps the samples from before the trial that rules read. They do not change, and the window of a rule only moves
 // forward, so Prometheus gets one request for each selector instead of one for each evaluation.
-import type { ReadQuery } from '../../../protocols/remote/read.ts'
-import { Cancel } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { matchersKey } from '../../model/matcher.ts'
-import { every, type Clock } from '../../ports/clock.ts'
-import { flattenSeries } from '../../query/remote-read/flat-series.ts'
-import type { FlatSeries } from '../../storage/shared/query-protocol.ts'
+import type { ReadQuery } from '../../../../protocols/remote/read.ts'
+import { Cancel } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { matchersKey } from '../../../core/model/matcher.ts'
+import { every, type Clock } from '../../../core/ports/clock.ts'
+import { flattenSeries } from '../../../storage/query/remote-read/flat-series.ts'
+import type { FlatSeries } from '../../../storage/shards/shared/query-protocol.ts'
 import { hasCode, type PrometheusSamples } from './samples.ts'
 
 type Entry = {

@@ -1,12 +1,12 @@
 // The HTTP API of the Prometheus that a trial runs beside.
 import { parse } from 'yaml'
-import { utf8Bytes } from '../../base/bytes.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { jsonOrNull, recordOf, recordsOf, textOf } from '../../dashboards/json.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { labelPairs, labelsFromObject, type Labels } from '../../model/labels.ts'
-import type { HttpClient } from '../../ports/http.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { jsonOrNull, recordOf, recordsOf, textOf } from '../../../web/dashboards/json.ts'
+import { parseDuration } from '../../../core/model/duration.ts'
+import { labelPairs, labelsFromObject, type Labels } from '../../../core/model/labels.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
 
 export type ApiParameters = Readonly<Record<string, string | readonly string[]>>
 

@@ -3,19 +3,19 @@
 // Remote read adds the external labels to every series that lacks them, and turns a matcher for one of them into a
 // matcher for its absence. Both are undone here. Where series also have such a label as their own, those with and
 // without it are requested separately.
-import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../../protocols/remote/read-chunks.ts'
-import { decodeReadResponse, encodeReadRequest } from '../../../protocols/remote/read-client.ts'
-import type { ReadQuery } from '../../../protocols/remote/read.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { labelPairs, labelsFrom, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
-import { equals } from '../../model/matcher.ts'
-import type { HttpResponse } from '../../ports/http.ts'
-import { decodeSeries } from '../../query/remote-read/reader.ts'
-import { columnsOf } from '../../query/remote-read/series-part.ts'
-import type { SeriesColumns } from '../../storage/shared/operations.ts'
-import { sampleCount } from '../../tsdb/chunks/decode.ts'
-import { encodeChunks } from '../../tsdb/chunks/encode.ts'
+import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../../../protocols/remote/read-chunks.ts'
+import { decodeReadResponse, encodeReadRequest } from '../../../../protocols/remote/read-client.ts'
+import type { ReadQuery } from '../../../../protocols/remote/read.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { labelPairs, labelsFrom, labelValue, withoutLabels, type Labels } from '../../../core/model/labels.ts'
+import { equals } from '../../../core/model/matcher.ts'
+import type { HttpResponse } from '../../../core/ports/http.ts'
+import { decodeSeries } from '../../../storage/query/remote-read/reader.ts'
+import { columnsOf } from '../../../storage/query/remote-read/series-part.ts'
+import type { SeriesColumns } from '../../../storage/shards/shared/operations.ts'
+import { sampleCount } from '../../../storage/tsdb/chunks/decode.ts'
+import { encodeChunks } from '../../../storage/tsdb/chunks/encode.ts'
 import { requestTimeoutMs, type Prometheus, type PrometheusFacts } from './prometheus.ts'
 
 const responseBytesMax = 16 << 20

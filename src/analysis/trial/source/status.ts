@@ -1,6 +1,6 @@
 // For a trial (`promhive try`): reads targets, rules and alerts from the HTTP API of Prometheus, and converts them to
 // Promhive's types, so that they can be compared or shown on Promhive's pages.
-import { channels, type Channel } from '../../../protocols/bus/control.ts'
+import { channels, type Channel } from '../../../../protocols/bus/control.ts'
 import type {
   ActiveTarget,
   AlertingRuleStatus,
@@ -9,12 +9,12 @@ import type {
   RuleHealth,
   RuleStatus,
   TargetMetadata,
-} from '../../../protocols/bus/status.ts'
-import type { AlertData, RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
-import { countTargets, selectTargets } from '../../api/prometheus/target-selection.ts'
-import { labelsFromObject, labelValue, printLabels } from '../../model/labels.ts'
-import { parseGoFloat } from '../../model/number-text.ts'
-import type { Clock } from '../../ports/clock.ts'
+} from '../../../../protocols/bus/status.ts'
+import type { AlertData, RulesData, TargetsData } from '../../../../protocols/http/prometheus-responses.ts'
+import { countTargets, selectTargets } from '../../../web/api/prometheus/target-selection.ts'
+import { labelsFromObject, labelValue, printLabels } from '../../../core/model/labels.ts'
+import { parseGoFloat } from '../../../core/model/number-text.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { Prometheus } from './prometheus.ts'
 
 /** Returns 0 for a missing time, and for the year 1, which Go writes for "never". */

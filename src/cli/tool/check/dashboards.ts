@@ -3,10 +3,10 @@
 // applied.
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { messageOf } from '../../../base/errors.ts'
-import { limits } from '../../../base/limits.ts'
-import { dashboardOf } from '../../../dashboards/dashboard.ts'
-import { documentsOf, encodingProblem } from '../../../dashboards/documents.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { dashboardOf } from '../../../web/dashboards/dashboard.ts'
+import { documentsOf, encodingProblem } from '../../../web/dashboards/documents.ts'
 import { dashboardFiles, decodeDashboardFile } from '../../../server/dashboard-files.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
 

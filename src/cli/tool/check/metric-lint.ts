@@ -1,6 +1,6 @@
 // Finds problems in names, labels and help texts of metrics. Source: prometheus/client_golang promlint.
-import { appendAll } from '../../../base/append-all.ts'
-import { compareText, labelPairs, labelsKey } from '../../../model/labels.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { compareText, labelPairs, labelsKey } from '../../../core/model/labels.ts'
 import type { MetricFamily } from './metric-families.ts'
 
 export type LintProblem = Readonly<{ metric: string; text: string }>

@@ -2,8 +2,8 @@
 // Source: prometheus cmd/promtool. In addition, OpenMetrics is checked strictly against its specification.
 import { checkOpenMetrics } from '../../../../protocols/exposition/openmetrics-strict.ts'
 import { checkText } from '../../../../protocols/exposition/text-strict.ts'
-import { messageOf } from '../../../base/errors.ts'
-import { largest } from '../../../base/extremes.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { largest } from '../../../core/base/extremes.ts'
 import { exitCodes } from './io.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 import { readFamilies } from './metric-families.ts'

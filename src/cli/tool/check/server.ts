@@ -1,9 +1,9 @@
 // `check healthy` and `check ready`. Source: prometheus cmd/promtool.
-import { messageOf } from '../../../base/errors.ts'
+import { messageOf } from '../../../core/base/errors.ts'
 import { parseHttpClientConfig } from '../../../config/http-client-file.ts'
-import { printProblem } from '../../../schema/problem.ts'
-import { defaultHttpClientOptions } from '../../../model/http-options.ts'
-import type { Http } from '../../../ports/http.ts'
+import { printProblem } from '../../../core/schema/problem.ts'
+import { defaultHttpClientOptions } from '../../../core/model/http-options.ts'
+import type { Http } from '../../../core/ports/http.ts'
 import { loginAdvice } from '../../init/local-service.ts'
 import { completed } from '../api-client.ts'
 import { exitCodes } from './io.ts'

@@ -1,7 +1,7 @@
 // The part of `check service` that concerns environment variables. Messages name variables, but never show values.
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { ifUsable } from '../../../base/file-errors.ts'
+import { ifUsable } from '../../../core/base/file-errors.ts'
 import type { ServiceEnvironment } from '../../init/service-environment.ts'
 import { variablesFile } from '../../init/setup.ts'
 

@@ -1,11 +1,11 @@
 // `check service`: loads flags and files as `promhive serve` would. `systemctl reload` and an upgrade of the package
 // also run this.
 import { statSync } from 'node:fs'
-import { PromhiveError } from '../../../base/errors.ts'
-import { decodeText } from '../../../base/text-file.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { decodeText } from '../../../core/base/text-file.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
 import { parseObjstoreConfig } from '../../../config/objstore/config.ts'
-import type { Environment } from '../../../yaml/environment.ts'
+import type { Environment } from '../../../core/yaml/environment.ts'
 import { parseServeFlags, unsupportedFlags } from '../../../config/serve-flags.ts'
 import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file.ts'
 import { checkHistory } from '../../../server/history.ts'

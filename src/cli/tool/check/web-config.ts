@@ -1,6 +1,6 @@
 // `check web-config`. Source: prometheus cmd/promtool.
-import { printProblem } from '../../../schema/problem.ts'
-import type { ConfigProblem } from '../../../schema/problem.ts'
+import { printProblem } from '../../../core/schema/problem.ts'
+import type { ConfigProblem } from '../../../core/schema/problem.ts'
 import { readText } from '../../../config/config-files.ts'
 import { parseWebConfig } from '../../../config/web-config.ts'
 import { checkKeyPair } from '../../../config/node/web-files.ts'

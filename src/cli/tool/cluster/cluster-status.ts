@@ -1,6 +1,6 @@
 // Fetches the state of a hive from one of its nodes.
 import type { ClusterStatus } from '../../../../protocols/http/cluster-responses.ts'
-import { PromhiveError } from '../../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import type { ApiClient } from '../api-client.ts'
 
 /** Throws NOT_FOUND for a single server. */

@@ -1,8 +1,8 @@
 // `promhive cluster ok-to-stop`: asks a node whether the hive can do without a node, once or until it can.
 import type { StopCheck } from '../../../../protocols/http/cluster-responses.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import { parseDuration } from '../../../model/duration.ts'
-import type { Clock } from '../../../ports/clock.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { parseDuration } from '../../../core/model/duration.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { ApiClient } from '../api-client.ts'
 import { exitCodes, type ExitCode } from '../check/io.ts'
 import { readClusterStatus } from './cluster-status.ts'

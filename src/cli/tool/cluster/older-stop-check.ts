@@ -7,7 +7,7 @@ import {
   type StopCheck,
 } from '../../../../protocols/http/cluster-responses.ts'
 import { findNode } from '../../../../protocols/http/node-states.ts'
-import { PromhiveError } from '../../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { stopCheck, type NodeReport } from '../../../replication/maintenance/stop-obstacles.ts'
 import type { ApiClient } from '../api-client.ts'
 

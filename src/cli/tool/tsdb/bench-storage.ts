@@ -1,7 +1,7 @@
 // Opens the storage for `tsdb bench write`, on Node's ports and threads.
-import { silentLogger } from '../../../base/logger.ts'
-import { nodeCompute } from '../../../ports/node/compute.ts'
-import { nodeRandom } from '../../../ports/node/random.ts'
+import { silentLogger } from '../../../core/base/logger.ts'
+import { nodeCompute } from '../../../core/ports/node/compute.ts'
+import { nodeRandom } from '../../../core/ports/node/random.ts'
 import { openStorage, type Storage } from '../../../server/storage/storage.ts'
 import { toolPorts } from '../tool-io.ts'
 

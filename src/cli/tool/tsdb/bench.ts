@@ -1,10 +1,10 @@
 // `tsdb bench write`: writes simulated scrapes to a new storage, and prints the samples a second. Source: prometheus
 // cmd/promtool/tsdb.go. Prometheus also writes profiles; here, use `node --cpu-prof`.
-import { labelsFromObject, labelsKey, type Labels } from '../../../model/labels.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import type { Appender } from '../../../model/appender.ts'
-import { formatFloatG } from '../../../model/number-text.ts'
-import { printDuration } from '../../../template/time.ts'
+import { labelsFromObject, labelsKey, type Labels } from '../../../core/model/labels.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Appender } from '../../../core/model/appender.ts'
+import { formatFloatG } from '../../../core/model/number-text.ts'
+import { printDuration } from '../../../alerting/template/time.ts'
 
 const intervalMs = 30_000
 /** Number of scrapes of a group of series before the next group follows; then the number of series in a group. */

@@ -3,7 +3,7 @@
 // `verb` adds a command whose action gets the arguments and flags, and returns the exit code. `group` adds a command
 // that only has subcommands. Actions import their modules when they run, to keep the start quick.
 import { type Command, Option } from 'commander'
-import { decodeText } from '../../../base/text-file.ts'
+import { decodeText } from '../../../core/base/text-file.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { exitCodes } from '../check/io.ts'
 import {

@@ -1,7 +1,7 @@
 // Durable copies of a data directory's files, for the moves between Prometheus and Promhive.
 import { constants, copyFileSync, linkSync, statSync, type Stats } from 'node:fs'
-import type { Room } from '../../../ports/disk-reserve.ts'
-import { creationSuffix } from '../../../tsdb/block/writer.ts'
+import type { Room } from '../../../core/ports/disk-reserve.ts'
+import { creationSuffix } from '../../../storage/tsdb/block/writer.ts'
 import { toolPorts } from '../tool-io.ts'
 
 const { disk } = toolPorts

@@ -1,10 +1,17 @@
 // `tsdb create-blocks-from rules`: evaluates recording rules for past times through the API of a Prometheus.
 // Source: prometheus cmd/promtool/rules.go.
-import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import { labelPairs, labelsFrom, labelsKey, metricNameLabel, printSeries, type Labels } from '../../../model/labels.ts'
-import { SampleColumns } from '../../../model/samples.ts'
-import type { RecordingRuleOptions, RuleGroup } from '../../../rules/options.ts'
-import { groupPhaseMs, slotBefore } from '../../../rules/slots.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import {
+  labelPairs,
+  labelsFrom,
+  labelsKey,
+  metricNameLabel,
+  printSeries,
+  type Labels,
+} from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { RecordingRuleOptions, RuleGroup } from '../../../alerting/rules/options.ts'
+import { groupPhaseMs, slotBefore } from '../../../alerting/rules/slots.ts'
 import { inOrder } from './database.ts'
 import { timeText } from './table.ts'
 import { BackfillBlocks, type BackfillSeries, type CreateBlocksIo, type CreateBlocksOptions } from './create-blocks.ts'

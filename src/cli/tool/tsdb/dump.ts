@@ -1,7 +1,7 @@
 // `tsdb dump` and `tsdb dump-openmetrics`. Source: prometheus cmd/promtool/tsdb.go.
 import { escapeValue } from '../../../../protocols/exposition/text-writer.ts'
-import { escapeJson } from '../../../base/escapes.ts'
-import { printHistogram } from '../../../model/histogram-text.ts'
+import { escapeJson } from '../../../core/base/escapes.ts'
+import { printHistogram } from '../../../core/model/histogram-text.ts'
 import {
   isLegacyLabelName,
   isLegacyMetricName,
@@ -11,12 +11,12 @@ import {
   metricNameLabel,
   printLabels,
   type Labels,
-} from '../../../model/labels.ts'
-import { formatFloatG } from '../../../model/number-text.ts'
-import { SampleColumns } from '../../../model/samples.ts'
-import { isStaleAt } from '../../../model/staleness.ts'
-import type { Disk } from '../../../ports/disk.ts'
-import type { Decompressors } from '../../../tsdb/wal-import/log.ts'
+} from '../../../core/model/labels.ts'
+import { formatFloatG } from '../../../core/model/number-text.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import { isStaleAt } from '../../../core/model/staleness.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import type { Decompressors } from '../../../storage/tsdb/wal-import/log.ts'
 import { readSelector, ToolDatabase, type ToolSeries } from './database.ts'
 
 export type DumpOptions = Readonly<{

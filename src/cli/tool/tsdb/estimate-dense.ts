@@ -1,17 +1,17 @@
 // `tsdb analyze --estimate-dense`: what dense blocks would save, and which metrics and jobs take the most bytes.
-import { PromhiveError } from '../../../base/errors.ts'
-import { unlessAbsent } from '../../../base/file-errors.ts'
-import { finishSteps } from '../../../base/steps.ts'
-import type { Disk } from '../../../ports/disk.ts'
-import { sampleBlock } from '../../../tsdb/sampling/block-sample.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { unlessAbsent } from '../../../core/base/file-errors.ts'
+import { finishSteps } from '../../../core/base/steps.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { sampleBlock } from '../../../storage/tsdb/sampling/block-sample.ts'
 import {
   estimateContents,
   factsOf,
   type BlockFacts,
   type Contents,
   type NamedBytes,
-} from '../../../tsdb/sampling/contents.ts'
-import { sumOfBytes } from '../../../tsdb/sampling/draw.ts'
+} from '../../../storage/tsdb/sampling/contents.ts'
+import { sumOfBytes } from '../../../storage/tsdb/sampling/draw.ts'
 import { oneLine } from '../terminal-text.ts'
 import type { AnalyzeOptions } from './analyze.ts'
 import { openAllBlocks, openOneBlock, readSelector } from './database.ts'

@@ -1,6 +1,6 @@
 // `tsdb list`. Source: prometheus cmd/promtool/tsdb.go.
-import type { Disk } from '../../../ports/disk.ts'
-import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
 import { openAllBlocks } from './database.ts'
 import { alignColumns, bytesText, durationText, timeText } from './table.ts'
 

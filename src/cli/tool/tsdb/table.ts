@@ -1,7 +1,7 @@
 // Aligns columns like promtool, which uses Go's tabwriter: at least 13 characters wide, with two spaces in between.
 // Also formats numbers for them.
-import { calendarDay } from '../../../base/calendar.ts'
-import { printDuration } from '../../../template/time.ts'
+import { calendarDay } from '../../../core/base/calendar.ts'
+import { printDuration } from '../../../alerting/template/time.ts'
 
 /** Aligns lines of cells. The last cell of a line is not padded. */
 export function alignColumns(rows: readonly (readonly string[])[]): string[] {

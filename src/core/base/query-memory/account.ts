@@ -4,8 +4,9 @@
 // Memory that a query has dropped stays resident until V8 collects it, which V8 may put off for hundreds of megabytes.
 // So `ThreadMemory` counts this garbage, and forces a collection when there is too much.
 //
-// A query never waits for memory while it holds some. It fails, and the queue (src/storage/main/memory-queue.ts) runs
-// it again when enough is free. Queries of rules have priority over those of clients, which come from the HTTP API.
+// A query never waits for memory while it holds some. It fails, and the queue (src/storage/shards/main/memory-queue.ts)
+// runs it again when enough is free. Queries of rules have priority over those of clients, which come from the HTTP
+// API.
 import { stepsWhile, type Steps } from '../steps.ts'
 import { PromhiveError } from '../errors.ts'
 import { threadCaches } from '../memory/thread-caches.ts'

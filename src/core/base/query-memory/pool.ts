@@ -6,7 +6,7 @@
 //
 // A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it
 // wanted and fails. The main thread then releases all its memory, and runs it again once that much is free
-// (src/storage/main/memory-queue.ts). A query never waits while it holds memory, so queries cannot deadlock.
+// (src/storage/shards/main/memory-queue.ts). A query never waits while it holds memory, so queries cannot deadlock.
 import type { MemoryBudget } from '../memory/memory-budget.ts'
 
 /** The order in which waiting queries get memory. */

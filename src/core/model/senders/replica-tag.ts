@@ -5,7 +5,7 @@
 //
 // So code that only stores or repeats announcements handles tagged series like all others. The replica is a hash of the
 // removed labels, and never 0. Only checkpoints for remote write have the state, which is the base of a row of
-// src/pairs/series-state.ts.
+// src/ingest/ha-pairs/series-state.ts.
 import type { ByteWriter } from '../../base/bytes.ts'
 import { hashBytes, labelBytes, labelEnd } from '../label-bytes.ts'
 

@@ -6,7 +6,7 @@
 //
 // If there is no usable code (because it is missing, or was compiled by another version of Node or for another
 // processor), a thread stores its own when it has run for a while, or ends. The build ends with such runs, which
-// recover a snapshot and a log (src/cli/build/compile.ts).
+// recover a snapshot and a log (scripts/build/compile.ts).
 import { isLateThread, withoutHeapFlags, withoutLightFlags } from './heap-flags.js'
 
 const { closeSync, existsSync, fstatSync, openSync, readSync, renameSync, writeSync } =

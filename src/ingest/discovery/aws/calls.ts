@@ -1,8 +1,8 @@
 // The two kinds of requests to AWS' services: forms with XML responses, and JSON.
 import { keyed, type Meta } from '../meta-labels.ts'
-import { parseJson, type Api } from '../../cloud/api.ts'
-import { readXml, type Xml } from '../../cloud/xml.ts'
-import { formHeaders, type AwsAccount } from '../../cloud/aws.ts'
+import { parseJson, type Api } from '../../../core/cloud/api.ts'
+import { readXml, type Xml } from '../../../core/cloud/xml.ts'
+import { formHeaders, type AwsAccount } from '../../../core/cloud/aws.ts'
 
 type Service = Readonly<{ service: string; endpoint: string }>
 

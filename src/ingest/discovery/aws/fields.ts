@@ -1,7 +1,7 @@
 // Converts elements of a response to labels. The labels' names are derived from those in the API: `DBName` is
 // `db_name`.
 import { readNames, type Meta } from '../meta-labels.ts'
-import type { Xml } from '../../cloud/xml.ts'
+import type { Xml } from '../../../core/cloud/xml.ts'
 
 /** Labels for the elements with these names, as in `fieldsOf`. */
 export function metaOf(element: Xml, names: string, start = ''): Meta {

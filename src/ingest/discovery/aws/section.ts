@@ -1,5 +1,5 @@
 // What the sections of AWS' mechanisms have in common. Source: prometheus discovery/aws.
-import { address, always, duration, field, int, list, secret, text, type Report } from '../../schema/schema.ts'
+import { address, always, duration, field, int, list, secret, text, type Report } from '../../../core/schema/schema.ts'
 import { nameValues } from '../section.ts'
 
 export const credentials = {

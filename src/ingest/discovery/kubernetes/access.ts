@@ -1,12 +1,16 @@
 // Address of the API server and credentials: from the section itself, a kubeconfig file, or the service account of this
 // pod. Token files are read again for every request, so that renewed tokens are used.
-import { PromhiveError } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
-import { defaultHttpClientOptions, defaultTlsOptions, type HttpClientOptions } from '../../model/http-options.ts'
-import { printAddress } from '../../model/net/address.ts'
-import { isNull } from '../../yaml/scalar.ts'
-import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { decodeText } from '../../../core/base/text-file.ts'
+import {
+  defaultHttpClientOptions,
+  defaultTlsOptions,
+  type HttpClientOptions,
+} from '../../../core/model/http-options.ts'
+import { printAddress } from '../../../core/model/net/address.ts'
+import { isNull } from '../../../core/yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../../core/yaml/tree.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { Login } from './login.ts'
 import type { KubernetesDiscovery } from './section.ts'
 

@@ -6,18 +6,18 @@
 //    └──the server rejects the watch or its version──────────────┘       errors: retry, with increasing waits
 //
 // Objects are kept until a new list lacks them, so a lost connection removes no targets.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { retryAfterMs } from '../../base/retry-after.ts'
-import type { Logger } from '../../base/logger.ts'
-import { sameValue } from '../../base/secret.ts'
-import { parseJsonText } from '../../base/text-file.ts'
-import { redactUrl } from '../../model/net/url.ts'
-import { BodyStream } from '../../ports/body-buffer.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { HttpClient } from '../../ports/http.ts'
-import { pause } from '../../ports/pause.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { retryAfterMs } from '../../../core/base/retry-after.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { sameValue } from '../../../core/base/secret.ts'
+import { parseJsonText } from '../../../core/base/text-file.ts'
+import { redactUrl } from '../../../core/model/net/url.ts'
+import { BodyStream } from '../../../core/ports/body-buffer.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
+import { pause } from '../../../core/ports/pause.ts'
 import { LineReader } from './json-lines.ts'
-import { nextWaitMs } from '../../base/back-off.ts'
+import { nextWaitMs } from '../../../core/base/back-off.ts'
 
 /** The fields that every object of the API has. */
 export type RawObject = Readonly<{

@@ -1,6 +1,6 @@
 // Endpoints and endpoint slices: the addresses of services. Source: prometheus discovery/kubernetes, endpoints.go and
 // endpointslice.go.
-import type { Labels } from '../../model/labels.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { hostPort, sanitized } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 import { objectLabels, prefix, targetLabels } from './labels.ts'

@@ -1,4 +1,4 @@
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 
 /**
  * API servers store objects of at most 1.5 MiB; the names of the managers of their fields make them a few times larger.

@@ -1,5 +1,5 @@
 // The meta labels of all Kubernetes objects: name, labels and annotations. Source: prometheus discovery/kubernetes.
-import { labelsFrom, type Labels } from '../../model/labels.ts'
+import { labelsFrom, type Labels } from '../../../core/model/labels.ts'
 import { sanitized, targetLabels as metaLabels, type Meta } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 

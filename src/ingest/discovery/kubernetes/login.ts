@@ -3,12 +3,12 @@
 //
 //   request ─▶ credentials still valid? ──yes──▶ sent with them ──401──▶ credentials dropped: the next request gets new ones
 //                   └──no──▶ log in, once for all waiting requests
-import { PromhiveError } from '../../base/errors.ts'
-import { cloudHttpClientOptions, type HttpClientOptions, type TlsOptions } from '../../model/http-options.ts'
-import { redactUrl } from '../../model/net/url.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Http, HttpResponse, HttpClient, HttpRequest } from '../../ports/http.ts'
-import type { Programs } from '../../ports/programs.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { cloudHttpClientOptions, type HttpClientOptions, type TlsOptions } from '../../../core/model/http-options.ts'
+import { redactUrl } from '../../../core/model/net/url.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Http, HttpResponse, HttpClient, HttpRequest } from '../../../core/ports/http.ts'
+import type { Programs } from '../../../core/ports/programs.ts'
 
 /** A user's `exec` section. Source: client-go plugin/pkg/client/auth/exec. */
 export type ExecLogin = Readonly<{

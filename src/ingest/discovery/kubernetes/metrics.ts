@@ -1,8 +1,8 @@
 // The metrics of Prometheus' Kubernetes client, about its requests and its work queues.
-import { PromhiveError } from '../../base/errors.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { HttpClient } from '../../ports/http.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { MetricsRegistry } from '../../../core/base/metrics.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
 
 export type KubernetesMetrics = ReturnType<typeof kubernetesMetrics>
 

@@ -1,6 +1,6 @@
 // Nodes, as targets of the role node and as metadata of pods and endpoints. Source: prometheus
 // discovery/kubernetes/node.go.
-import { labelsFrom, type Labels } from '../../model/labels.ts'
+import { labelsFrom, type Labels } from '../../../core/model/labels.ts'
 import { hostPort, merged, sanitized } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 import { objectLabels, prefix, type Pair } from './labels.ts'

@@ -1,5 +1,5 @@
 // Pods, for the roles pod, endpoints and endpointslice. Source: prometheus discovery/kubernetes/pod.go.
-import type { Labels } from '../../model/labels.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { hostPort } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 import { controllerOf, objectLabels, prefix, targetLabels, type Owner, type Pair } from './labels.ts'

@@ -1,7 +1,7 @@
 // The section `kubernetes_sd_configs`. Source: prometheus discovery/kubernetes.
-import { isDefaultHttpClient } from '../../schema/http-client.ts'
-import { always, bool, field, filePath, list, oneOf, struct, text, url } from '../../schema/schema.ts'
-import { quote } from '../../model/labels.ts'
+import { isDefaultHttpClient } from '../../../core/schema/http-client.ts'
+import { always, bool, field, filePath, list, oneOf, struct, text, url } from '../../../core/schema/schema.ts'
+import { quote } from '../../../core/model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
 
 const kubernetesRoles = ['node', 'pod', 'service', 'endpoints', 'endpointslice', 'ingress'] as const

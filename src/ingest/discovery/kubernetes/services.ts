@@ -1,6 +1,6 @@
 // Services and ingresses, which are mostly targets of probes. Source: prometheus discovery/kubernetes, service.go and
 // ingress.go.
-import type { Labels } from '../../model/labels.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { hostPort, listed } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 import { objectLabels, prefix, targetLabels, type Pair } from './labels.ts'

@@ -4,7 +4,7 @@ import type { Access } from './access.ts'
 import { Collection, type Change, type CollectionOptions } from './collection.ts'
 import { LoginClient, type LoginPorts } from './login.ts'
 import { countedClient, type KubernetesMetrics } from './metrics.ts'
-import type { HttpClient } from '../../ports/http.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
 
 type Listener<T> = Readonly<{
   changed: CollectionOptions<T>['changed']

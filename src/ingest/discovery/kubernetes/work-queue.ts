@@ -1,5 +1,5 @@
 // The objects of one section whose target groups must be built again. Has the metrics of Prometheus' queues.
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { KubernetesMetrics } from './metrics.ts'
 
 export class WorkQueue {

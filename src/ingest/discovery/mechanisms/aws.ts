@@ -1,7 +1,7 @@
 // `aws_sd_configs`: one section for all AWS mechanisms. `role` selects the mechanism, whose defaults apply.
-import { toHttpClientOptions } from '../../schema/http-client.ts'
-import { address, always, duration, field, int, nullableList, oneOf, text } from '../../schema/schema.ts'
-import { quote } from '../../model/labels.ts'
+import { toHttpClientOptions } from '../../../core/schema/http-client.ts'
+import { address, always, duration, field, int, nullableList, oneOf, text } from '../../../core/schema/schema.ts'
+import { quote } from '../../../core/model/labels.ts'
 import { credentials, filter } from '../aws/section.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, plainOptions, withHttp } from '../section.ts'
 import { type Ec2Discovery, ec2Discovery } from './ec2.ts'

@@ -3,20 +3,20 @@
 //
 //   catalog/services ──new service──▶ health/service/NAME, requested repeatedly ──▶ the group of the service
 //          └──service removed──▶ its requests end, and its group is empty
-import { appendAll } from '../../base/append-all.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import { decodeText, parseJsonText } from '../../base/text-file.ts'
-import { address, always, bool, duration, field, list, map, secret, text } from '../../schema/schema.ts'
-import { type Labels, labelsFrom } from '../../model/labels.ts'
-import type { TargetGroup } from '../../model/target-group.ts'
-import type { Timer } from '../../ports/clock.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { decodeText, parseJsonText } from '../../../core/base/text-file.ts'
+import { address, always, bool, duration, field, list, map, secret, text } from '../../../core/schema/schema.ts'
+import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
+import type { TargetGroup } from '../../../core/model/target-group.ts'
+import type { Timer } from '../../../core/ports/clock.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listOf } from '../../cloud/api.ts'
+import { listOf } from '../../../core/cloud/api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
-import type { HttpClient } from '../../ports/http.ts'
-import { pause } from '../../ports/pause.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
+import { pause } from '../../../core/ports/pause.ts'
 
 const section = httpSection('consul', {
   usesLongPolling: true,

@@ -1,8 +1,8 @@
 // Containers of a Docker engine: a target for each published or exposed TCP port in each network.
 // Source: prometheus discovery/moby/docker.go.
-import { address, always, bool, duration, int, list, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../model/net/url.ts'
-import type { Labels } from '../../model/labels.ts'
+import { address, always, bool, duration, int, list, text } from '../../../core/schema/schema.ts'
+import { parseGoUrl } from '../../../core/model/net/url.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, nameValues, type OptionsOf, withHttp } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'
 import { DockerEngine, engineHttp } from '../docker-engine.ts'

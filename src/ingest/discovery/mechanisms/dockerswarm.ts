@@ -1,9 +1,9 @@
 // Services, tasks and nodes of a Docker swarm. Source: prometheus discovery/moby.
-import { address, always, duration, int, list, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../model/net/url.ts'
-import type { Labels } from '../../model/labels.ts'
+import { address, always, duration, int, list, text } from '../../../core/schema/schema.ts'
+import { parseGoUrl } from '../../../core/model/net/url.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { checkHttpClient, discoverySection, nameValues, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import type { Api } from '../../cloud/api.ts'
+import type { Api } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import { DockerEngine, engineHttp } from '../docker-engine.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'

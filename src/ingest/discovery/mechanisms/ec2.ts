@@ -1,16 +1,16 @@
 // Instances of EC2. Source: prometheus discovery/aws/ec2.go.
 import { metaOf } from '../aws/fields.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../../cloud/aws.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
 import { filters, machineFields } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages } from '../../cloud/api.ts'
+import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, listed, targetLabels } from '../meta-labels.ts'
-import type { Xml } from '../../cloud/xml.ts'
+import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('ec2', {
   goType: 'aws.EC2SDConfig',

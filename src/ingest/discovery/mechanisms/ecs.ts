@@ -2,19 +2,19 @@
 // 2014-11-13.
 //
 //   clusters ─▶ services, tasks ─▶ network interfaces, container instances ─▶ EC2 instances
-import { PromhiveError } from '../../base/errors.ts'
-import { concurrencyLimit } from '../../base/concurrency-limit.ts'
-import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../../cloud/aws.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { requestJson, requestXml, numbered, tagged, xmlTags } from '../aws/calls.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, type Api, listOf } from '../../cloud/api.ts'
+import { allPages, type Api, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import { ec2Version } from './ec2.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, targetLabels, type Meta } from '../meta-labels.ts'
-import type { Xml } from '../../cloud/xml.ts'
+import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('ecs', {
   goType: 'aws.ECSSDConfig',

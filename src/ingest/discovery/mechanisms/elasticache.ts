@@ -1,17 +1,17 @@
 // Caches of ElastiCache: serverless ones, and the nodes of clusters.
 // Source: prometheus discovery/aws/elasticache.go; API version 2015-02-02.
-import { concurrencyLimit } from '../../base/concurrency-limit.ts'
-import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../../cloud/aws.ts'
+import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { requestXml, tagged, xmlTags } from '../aws/calls.ts'
 import { metaOf } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages } from '../../cloud/api.ts'
+import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, type Meta, targetLabels } from '../meta-labels.ts'
-import type { Xml } from '../../cloud/xml.ts'
+import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('elasticache', {
   goType: 'aws.ElasticacheSDConfig',

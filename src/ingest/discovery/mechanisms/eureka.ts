@@ -1,13 +1,13 @@
 // Instances of applications in Eureka. Source: prometheus discovery/eureka.
 import { metaOf } from '../aws/fields.ts'
-import { address, duration, field } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../model/net/url.ts'
-import { type Labels, labelsFrom } from '../../model/labels.ts'
+import { address, duration, field } from '../../../core/schema/schema.ts'
+import { parseGoUrl } from '../../../core/model/net/url.ts'
+import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, keyed, merged, type Meta, targetLabels } from '../meta-labels.ts'
-import { readXml, type Xml } from '../../cloud/xml.ts'
+import { readXml, type Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('eureka', {
   fields: withHttp({ server: field(address()) }, { refresh_interval: field(duration(), 30_000) }),

@@ -1,22 +1,22 @@
 // Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file
 // is invalid, or it or its directory cannot be read, its last groups are kept; if it is deleted, they are removed.
 // Source: prometheus discovery/file.
-import { appendAll } from '../../base/append-all.ts'
-import { directoryOf } from '../../ports/disk.ts'
-import { hexOf, sha256 } from '../../base/digests.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { isAbsent, isShortage } from '../../base/file-errors.ts'
-import { limits } from '../../base/limits.ts'
-import { always, duration, field, filePath, list } from '../../schema/schema.ts'
-import { quote, withLabel } from '../../model/labels.ts'
-import type { TargetGroup } from '../../model/target-group.ts'
-import type { Timer } from '../../ports/clock.ts'
-import type { Watch } from '../../ports/watcher.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { directoryOf } from '../../../core/ports/disk.ts'
+import { hexOf, sha256 } from '../../../core/base/digests.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { isAbsent, isShortage } from '../../../core/base/file-errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { always, duration, field, filePath, list } from '../../../core/schema/schema.ts'
+import { quote, withLabel } from '../../../core/model/labels.ts'
+import type { TargetGroup } from '../../../core/model/target-group.ts'
+import type { Timer } from '../../../core/ports/clock.ts'
+import type { Watch } from '../../../core/ports/watcher.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { glob } from '../glob.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { parseTargetGroups } from '../target-file.ts'
-import { nextWaitMs } from '../../base/back-off.ts'
+import { nextWaitMs } from '../../../core/base/back-off.ts'
 
 const pattern = /^[^*]*(\*[^/]*)?\.(json|yml|yaml|JSON|YML|YAML)$/
 

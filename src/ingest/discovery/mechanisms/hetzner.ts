@@ -1,9 +1,9 @@
 // Servers of Hetzner: cloud servers, and dedicated ones (Robot). Source: prometheus discovery/hetzner.
-import { appendAll } from '../../base/append-all.ts'
-import { always, duration, field, int, oneOf, text } from '../../schema/schema.ts'
-import { type Labels, quote } from '../../model/labels.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { always, duration, field, int, oneOf, text } from '../../../core/schema/schema.ts'
+import { type Labels, quote } from '../../../core/model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import { type Api, listIn, listOf } from '../../cloud/api.ts'
+import { type Api, listIn, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, keyed, sanitized, targetLabels } from '../meta-labels.ts'

@@ -1,11 +1,11 @@
 // Target groups from an HTTP endpoint: JSON, status 200, Content-Type application/json. Source: prometheus
 // discovery/http.
-import { PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import { address, always, duration, field } from '../../schema/schema.ts'
-import { withLabel } from '../../model/labels.ts'
-import type { TargetGroup } from '../../model/target-group.ts'
-import { redactUrl } from '../../model/net/url.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { address, always, duration, field } from '../../../core/schema/schema.ts'
+import { withLabel } from '../../../core/model/labels.ts'
+import type { TargetGroup } from '../../../core/model/target-group.ts'
+import { redactUrl } from '../../../core/model/net/url.ts'
 import { checkWebUrl, httpSection, type OptionsOf, withHttp } from '../section.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { refreshing } from '../refresh.ts'

@@ -1,9 +1,9 @@
 // Servers of an IONOS data center. Source: prometheus discovery/ionos.
-import { appendAll } from '../../base/append-all.ts'
-import { always, duration, int, text } from '../../schema/schema.ts'
-import type { Labels } from '../../model/labels.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { always, duration, int, text } from '../../../core/schema/schema.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listIn, listOf } from '../../cloud/api.ts'
+import { listIn, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'

@@ -6,10 +6,10 @@
 // A group may contain labels of other objects: for a pod those of its node, for an endpoint those of its pod and of the
 // pod's deployment. So every object has a list of objects that it refers to, and a change spreads from an object to all
 // that refer to it, up to those that have targets.
-import type { Labels } from '../../model/labels.ts'
-import { addTo } from '../../base/multi-map.ts'
-import type { TargetGroup } from '../../model/target-group.ts'
-import type { Timer } from '../../ports/clock.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { addTo } from '../../../core/base/multi-map.ts'
+import type { TargetGroup } from '../../../core/model/target-group.ts'
+import type { Timer } from '../../../core/ports/clock.ts'
 import { kubernetesAccess } from '../kubernetes/access.ts'
 import type { Change, RawObject } from '../kubernetes/collection.ts'
 import { readEndpoints, readEndpointSlice, type Endpoints } from '../kubernetes/endpoints.ts'
@@ -19,7 +19,7 @@ import type { Watch } from '../kubernetes/shared.ts'
 import { containerLabels, otherPortTargets, podTargets, readPod, type Pod } from '../kubernetes/pods.ts'
 import { readIngress, readService, type Ingress, type Service } from '../kubernetes/services.ts'
 import { WorkQueue } from '../kubernetes/work-queue.ts'
-import { labelsFrom } from '../../model/labels.ts'
+import { labelsFrom } from '../../../core/model/labels.ts'
 import { type KubernetesDiscovery, type KubernetesRole, section } from '../kubernetes/section.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { merged } from '../meta-labels.ts'

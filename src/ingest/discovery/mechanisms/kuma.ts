@@ -1,13 +1,13 @@
 // Data planes of Kuma's meshes, as the control plane assigns them for monitoring.
 // The server responds when something has changed, or after `fetch_timeout`.
 // Source: prometheus discovery/xds, envoyproxy.io "REST-JSON polling subscriptions".
-import { PromhiveError } from '../../base/errors.ts'
-import { address, duration, field, text } from '../../schema/schema.ts'
-import { parseGoUrl, redactUrl } from '../../model/net/url.ts'
-import { printDuration } from '../../model/duration.ts'
-import { type Labels, labelsFrom } from '../../model/labels.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { address, duration, field, text } from '../../../core/schema/schema.ts'
+import { parseGoUrl, redactUrl } from '../../../core/model/net/url.ts'
+import { printDuration } from '../../../core/model/duration.ts'
+import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { type Api, listOf } from '../../cloud/api.ts'
+import { type Api, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { keyed, merged, targetLabels } from '../meta-labels.ts'

@@ -1,9 +1,9 @@
 // Instances of Lightsail. Source: prometheus discovery/aws/lightsail.go; API version 2016-11-28.
-import { AwsAccount } from '../../cloud/aws.ts'
+import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { requestJson, tagged } from '../aws/calls.ts'
 import { machineFields } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages } from '../../cloud/api.ts'
+import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'

@@ -1,9 +1,9 @@
 // Instances of Linode and their addresses. Source: prometheus discovery/linode.
-import { appendAll } from '../../base/append-all.ts'
-import { always, duration, field, int, text } from '../../schema/schema.ts'
-import type { Labels } from '../../model/labels.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { always, duration, field, int, text } from '../../../core/schema/schema.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { type Api, listIn } from '../../cloud/api.ts'
+import { type Api, listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'

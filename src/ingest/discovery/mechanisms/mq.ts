@@ -1,12 +1,12 @@
 // Brokers of Amazon MQ, with a target for each HTTPS endpoint, which serves metrics.
 // Source: prometheus discovery/aws/mq.go; API version 2017-11-27.
-import { concurrencyLimit } from '../../base/concurrency-limit.ts'
-import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../../cloud/aws.ts'
+import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { withoutFraction } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, listIn, listOf, parseJson } from '../../cloud/api.ts'
+import { allPages, listIn, listOf, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { keyed, snakeCase, targetLabels, type Meta } from '../meta-labels.ts'

@@ -1,11 +1,11 @@
 // Brokers and controllers of MSK's Kafka clusters, with a target for each endpoint.
 // Source: prometheus discovery/aws/msk.go; API version 2018-11-14.
-import { concurrencyLimit } from '../../base/concurrency-limit.ts'
-import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../../cloud/aws.ts'
+import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, listOf, parseJson } from '../../cloud/api.ts'
+import { allPages, listOf, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'

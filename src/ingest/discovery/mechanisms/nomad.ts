@@ -1,8 +1,8 @@
 // Services in Nomad's own registry. Source: prometheus discovery/nomad.
-import { address, always, bool, duration, field, text } from '../../schema/schema.ts'
-import type { Labels } from '../../model/labels.ts'
+import { address, always, bool, duration, field, text } from '../../../core/schema/schema.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listOf } from '../../cloud/api.ts'
+import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'

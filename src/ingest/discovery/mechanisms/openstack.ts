@@ -1,8 +1,8 @@
 // Instances, hypervisors and load balancers of an OpenStack region. Source: prometheus discovery/openstack.
-import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
-import { address, always, bool, duration, field, int, oneOf, secret, text } from '../../schema/schema.ts'
-import { type Labels, quote } from '../../model/labels.ts'
-import { type Cloud, openstackLogin } from '../../cloud/openstack.ts'
+import { tlsConfig, toTlsOptions } from '../../../core/schema/http-client.ts'
+import { address, always, bool, duration, field, int, oneOf, secret, text } from '../../../core/schema/schema.ts'
+import { type Labels, quote } from '../../../core/model/labels.ts'
+import { type Cloud, openstackLogin } from '../../../core/cloud/openstack.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'

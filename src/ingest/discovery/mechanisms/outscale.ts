@@ -1,11 +1,11 @@
 // Virtual machines of OUTSCALE. Requests are signed as for AWS. Source: prometheus discovery/outscale,
 // docs.outscale.com "ReadVms".
-import { signRequest } from '../../base/aws/sigv4.ts'
-import { decodeText } from '../../base/text-file.ts'
-import { address, always, duration, field, filePath, int, secret, text } from '../../schema/schema.ts'
+import { signRequest } from '../../../core/base/aws/sigv4.ts'
+import { decodeText } from '../../../core/base/text-file.ts'
+import { address, always, duration, field, filePath, int, secret, text } from '../../../core/schema/schema.ts'
 import { tagged } from '../aws/calls.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, listIn, withRetries } from '../../cloud/api.ts'
+import { allPages, listIn, withRetries } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, targetLabels } from '../meta-labels.ts'

@@ -1,16 +1,16 @@
 // Databases of RDS in clusters. Source: prometheus discovery/aws/rds.go; API version 2014-10-31.
-import { concurrencyLimit } from '../../base/concurrency-limit.ts'
-import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../../cloud/aws.ts'
+import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
 import { metaOf } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency, filters } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages } from '../../cloud/api.ts'
+import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, type Meta, targetLabels } from '../meta-labels.ts'
-import type { Xml } from '../../cloud/xml.ts'
+import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('rds', {
   goType: 'aws.RDSSDConfig',

@@ -1,9 +1,20 @@
 // Instances and bare-metal servers of Scaleway. Source: prometheus discovery/scaleway.
-import { appendAll } from '../../base/append-all.ts'
-import { address, always, duration, field, filePath, int, list, oneOf, secret, text } from '../../schema/schema.ts'
-import { type Labels, quote } from '../../model/labels.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import {
+  address,
+  always,
+  duration,
+  field,
+  filePath,
+  int,
+  list,
+  oneOf,
+  secret,
+  text,
+} from '../../../core/schema/schema.ts'
+import { type Labels, quote } from '../../../core/model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import { type Api, listIn, parseJson } from '../../cloud/api.ts'
+import { type Api, listIn, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'

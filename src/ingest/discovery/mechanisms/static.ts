@@ -1,7 +1,7 @@
 // `static_configs`: targets in the configuration itself.
-import { always, field, labelSet, list, struct, text, type ValueOf } from '../../schema/schema.ts'
-import { labelsFrom, labelsFromObject } from '../../model/labels.ts'
-import type { TargetGroup } from '../../model/target-group.ts'
+import { always, field, labelSet, list, struct, text, type ValueOf } from '../../../core/schema/schema.ts'
+import { labelsFrom, labelsFromObject } from '../../../core/model/labels.ts'
+import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { DiscoverySection, OptionsOf } from '../section.ts'
 import type { Mechanism } from '../mechanism.ts'
 

@@ -1,8 +1,8 @@
 // Containers and compute nodes of Triton, from its Container Monitor. Source: prometheus discovery/triton.
-import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
-import { address, always, duration, field, int, list, text } from '../../schema/schema.ts'
+import { tlsConfig, toTlsOptions } from '../../../core/schema/http-client.ts'
+import { address, always, duration, field, int, list, text } from '../../../core/schema/schema.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
-import { listIn } from '../../cloud/api.ts'
+import { listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, listed, targetLabels } from '../meta-labels.ts'

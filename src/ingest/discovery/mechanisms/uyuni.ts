@@ -1,13 +1,13 @@
 // Exporters on systems that Uyuni or SUSE Manager monitors, from its XML-RPC API. Source: prometheus discovery/uyuni.
-import { PromhiveError } from '../../base/errors.ts'
-import { address, always, duration, field, secret, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../model/net/url.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { address, always, duration, field, secret, text } from '../../../core/schema/schema.ts'
+import { parseGoUrl } from '../../../core/model/net/url.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import type { Api } from '../../cloud/api.ts'
+import type { Api } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { targetLabels } from '../meta-labels.ts'
-import { readXml, type Xml } from '../../cloud/xml.ts'
+import { readXml, type Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('uyuni', {
   fields: withHttp(

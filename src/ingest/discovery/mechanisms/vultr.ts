@@ -1,8 +1,8 @@
 // Instances of Vultr. Source: prometheus discovery/vultr.
-import { always, duration, int } from '../../schema/schema.ts'
-import type { Labels } from '../../model/labels.ts'
+import { always, duration, int } from '../../../core/schema/schema.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listIn } from '../../cloud/api.ts'
+import { listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'

@@ -5,17 +5,17 @@
 //   connect to the next server ─▶ read all nodes below the paths ─▶ wait for a change ─▶ read the changed nodes ─┐
 //          ▲                                                              └──────────────────────────────────────┘
 //          └── the connection is lost: targets are kept until all nodes have been read again
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { decodeJsonText, parseJsonText } from '../../base/text-file.ts'
-import { address, always, duration, field, list, text, type Report } from '../../schema/schema.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { TargetGroup } from '../../model/target-group.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { decodeJsonText, parseJsonText } from '../../../core/base/text-file.ts'
+import { address, always, duration, field, list, text, type Report } from '../../../core/schema/schema.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { TargetGroup } from '../../../core/model/target-group.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import type { Found } from '../zookeeper/tree.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
-import { pause } from '../../ports/pause.ts'
-import { nextWaitMs } from '../../base/back-off.ts'
+import { pause } from '../../../core/ports/pause.ts'
+import { nextWaitMs } from '../../../core/base/back-off.ts'
 
 const fields = { servers: always(list(address())), paths: always(list(text())), timeout: field(duration(), 10_000) }
 const check =

@@ -5,11 +5,11 @@
 //
 // Answers arrive in the order of the requests. Two numbers are special: −1 is a notification about a watched node, −2
 // the answer to a ping.
-import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
-import { printAddress, withDeadline, type Address, type Sockets, type Stream } from '../../ports/sockets.ts'
+import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
+import { printAddress, withDeadline, type Address, type Sockets, type Stream } from '../../../core/ports/sockets.ts'
 
 const operations = { exists: 3, getData: 4, getChildren: 8, ping: 11, closeSession: -11 } as const
 const errors: Readonly<Record<number, string>> = {

@@ -1,10 +1,10 @@
 // Reads all nodes below some nodes of ZooKeeper over one connection, and follows their changes.
 //
 //   read the whole tree ─▶ found ─▶ a node changes ─▶ read it and its new descendants ─▶ found ─▶ …
-import { PromhiveError } from '../../base/errors.ts'
-import { concurrencyLimit } from '../../base/concurrency-limit.ts'
-import { parseAddress, type Address } from '../../model/net/address.ts'
-import { redactUrl } from '../../model/net/url.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
+import { parseAddress, type Address } from '../../../core/model/net/address.ts'
+import { redactUrl } from '../../../core/model/net/url.ts'
 import type { ZookeeperConnection } from './connection.ts'
 
 /** The data of nodes by path; null for deleted nodes. */

@@ -1,6 +1,6 @@
 // The elections for all targets of all HA pairs. One process runs them, in a hive too. It keeps them only in memory,
 // because receivers remind it of their last results, and the storage guards each series against a wrong one
-// (src/pairs/series-rule.ts).
+// (src/ingest/ha-pairs/series-rule.ts).
 //
 // Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data
 // where the label is missing or means something else. Here, servers compete only after they have sent an equal series,
@@ -8,9 +8,9 @@
 //
 // A pair prefers the server whose last failure is the older one, and else the lower name. So it does not return to a
 // server that has just restarted, whose rules lack the samples that it missed.
-import { limits } from '../../base/limits.ts'
+import { limits } from '../../../core/base/limits.ts'
 import { TargetElection, type Pair } from './target-election.ts'
-import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
+import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 
 /** Returns a timeline for each claim. Never rejects. */
 export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>

@@ -6,14 +6,14 @@
 // is opened, so the log is compacted: the announcements of open series and all timelines are copied to its end.
 //
 //   ─ trimmed ─┼─ `base`: announcements and timelines count ─┼─ `floor`: samples count too ─┤ the last record has both offsets
-import { growTo } from '../../base/grow-column.ts'
-import type { SeriesHandle } from '../../model/appender.ts'
-import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { msgpackCodec } from '../../../protocols/msgpack.ts'
-import { WriteColumns } from '../../../protocols/remote/write-columns.ts'
-import type { Timeline } from '../../../protocols/bus/pair-claims.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type { SeriesHandle } from '../../../core/model/appender.ts'
+import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import { decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import { msgpackCodec } from '../../../../protocols/msgpack.ts'
+import { WriteColumns } from '../../../../protocols/remote/write-columns.ts'
+import type { Timeline } from '../../../../protocols/bus/pair-claims.ts'
 import { isSameTimeline } from './terms.ts'
 
 export interface JournalLog {

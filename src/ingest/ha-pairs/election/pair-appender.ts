@@ -1,11 +1,11 @@
 // The appender of the remote-write receiver. When a series is opened, it replaces the replica label by a tag
-// (src/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass an
-// election (pairs/).
-import { ByteWriter } from '../../base/bytes.ts'
-import type { Appender } from '../../model/appender.ts'
-import type { Scope } from '../../model/scope.ts'
-import { ReplicaLabels } from '../../model/senders/replica-tag.ts'
-import { origin } from '../../model/senders/sample-origin.ts'
+// (src/core/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass
+// an election (pairs/).
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import type { Appender } from '../../../core/model/appender.ts'
+import type { Scope } from '../../../core/model/scope.ts'
+import { ReplicaLabels } from '../../../core/model/senders/replica-tag.ts'
+import { origin } from '../../../core/model/senders/sample-origin.ts'
 import { Journal, type JournalLog } from './journal.ts'
 import { PairWriter, type PairWriterDependencies } from './pair-writer.ts'
 import { Sources } from './sources.ts'

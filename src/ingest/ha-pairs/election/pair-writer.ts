@@ -6,19 +6,19 @@
 //
 // Held samples are those that the standby is ahead by: a scrape or two. They are in the journal before they are
 // acknowledged.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import {
   Transaction,
   type Appender,
   type AppendResult,
   type SampleBatch,
   type SeriesHandle,
-} from '../../model/appender.ts'
+} from '../../../core/model/appender.ts'
 import { failoverMs, unknownStepMs } from '../timing.ts'
-import { origin, type Origin } from '../../model/senders/sample-origin.ts'
-import { isStale } from '../../model/staleness.ts'
-import { WriteColumns } from '../../../protocols/remote/write-columns.ts'
-import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
+import { origin, type Origin } from '../../../core/model/senders/sample-origin.ts'
+import { isStale } from '../../../core/model/staleness.ts'
+import { WriteColumns } from '../../../../protocols/remote/write-columns.ts'
+import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 import type { Elect } from './elections.ts'
 import type { Journal, JournalLog } from './journal.ts'
 import { reminderOf, type Source, type Sources } from './sources.ts'

@@ -1,17 +1,17 @@
 // Groups the open series of HA pairs by their source: one target, as one server sends it. Remote write does not say
 // which labels are a target's, so the usual names count. Either mistake is tolerable: the parts of a divided target
 // prefer the same server, and where targets are mixed, the storage lets each series fail over on its own.
-import { ByteWriter } from '../../base/bytes.ts'
-import { growTo } from '../../base/grow-column.ts'
-import { limits } from '../../base/limits.ts'
-import type { Appender, SeriesHandle } from '../../model/appender.ts'
-import { decodeLabels, encodeLabels, hashBytes, labelBytes, labelEnd } from '../../model/label-bytes.ts'
-import { labelValue } from '../../model/labels.ts'
-import type { Scope } from '../../model/scope.ts'
-import { ReplicaLabels, taggedReplica, untagged } from '../../model/senders/replica-tag.ts'
-import { isStale } from '../../model/staleness.ts'
-import type { WriteColumns } from '../../../protocols/remote/write-columns.ts'
-import type { Claim, Probe, Timeline } from '../../../protocols/bus/pair-claims.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import { limits } from '../../../core/base/limits.ts'
+import type { Appender, SeriesHandle } from '../../../core/model/appender.ts'
+import { decodeLabels, encodeLabels, hashBytes, labelBytes, labelEnd } from '../../../core/model/label-bytes.ts'
+import { labelValue } from '../../../core/model/labels.ts'
+import type { Scope } from '../../../core/model/scope.ts'
+import { ReplicaLabels, taggedReplica, untagged } from '../../../core/model/senders/replica-tag.ts'
+import { isStale } from '../../../core/model/staleness.ts'
+import type { WriteColumns } from '../../../../protocols/remote/write-columns.ts'
+import type { Claim, Probe, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 import { upRanks } from './target-election.ts'
 
 export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }

@@ -6,10 +6,10 @@
 //   - when the pair prefers it (elections.ts) and it has caught up, so that all targets of a healthy pair come from one
 //     server.
 // A time between two terms goes to the first backlog that has it.
-import { limits } from '../../base/limits.ts'
+import { limits } from '../../../core/base/limits.ts'
 import { coverStepMs, failoverMs, nextShortestMs, nextStepMs, unknownStepMs } from '../timing.ts'
 import { endOf, mergeTerm, termAt, termsMax } from './terms.ts'
-import type { Claim, Probe, Term, Timeline } from '../../../protocols/bus/pair-claims.ts'
+import type { Claim, Probe, Term, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 
 /** What an election shares with those for the pair's other targets. */
 export interface Pair {
@@ -29,7 +29,8 @@ const waitingMax = 1_024
 /** Scrapes that are further apart belong to different terms, so that the partner's backlog can fill the gap. */
 const gapSteps = 2.5
 /**
- * The distances that a term keeps from the previous and the next one of another server. See src/pairs/series-rule.ts.
+ * The distances that a term keeps from the previous and the next one of another server. See
+ * src/ingest/ha-pairs/series-rule.ts.
  */
 const afterSteps = 0.5
 const beforeSteps = 0.6

@@ -4,8 +4,8 @@
 //   a       ● ● ● ●             ● ● ● ● ●
 //   b        ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
 //   terms   ├─ a ─┤  ├──── b ────┤  ├ a ┤└ undecided, until a sends its next scrape or fails
-import { limits } from '../../base/limits.ts'
-import type { Term, Timeline } from '../../../protocols/bus/pair-claims.ts'
+import { limits } from '../../../core/base/limits.ts'
+import type { Term, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 
 export const termsMax = 32
 

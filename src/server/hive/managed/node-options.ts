@@ -1,9 +1,9 @@
 // What the flags say about a node of a hive that manages NATS.
 import { hostname } from 'node:os'
 import { defaultPeerPort, parsePeerAddress, type NodeOptions } from '../../../../cluster/generations/addresses.ts'
-import { PromhiveError } from '../../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import type { ServeFlags } from '../../../config/serve-flags.ts'
-import { isWildcard } from '../../../model/net/address.ts'
+import { isWildcard } from '../../../core/model/net/address.ts'
 
 export type NodeFlags = Pick<ServeFlags, 'cluster.name' | 'cluster.listen-address' | 'cluster.address'>
 

@@ -10,8 +10,8 @@ import { hash } from 'node:crypto'
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import type { ServiceConfiguration, ServiceFile, ServiceFiles } from '../../../../protocols/bus/member-messages.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import { ifUsable } from '../../../base/file-errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { ifUsable } from '../../../core/base/file-errors.ts'
 import type { ConfigFiles } from '../../../config/config-files.ts'
 import { localDirectory, serviceDirectory, serviceSecretFile, targetDirectories } from '../../../config/init-layout.ts'
 import { namedPaths, pathsToRead } from '../../../config/node/named-paths.ts'
@@ -38,7 +38,7 @@ export const isOutside = (path: string): boolean => path !== '' && !resolve(path
 export const digestOf = (path: string): string =>
   ifUsable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null)) ?? ''
 
-/** @param root the prefix of all paths on the disk, as in src/ports/host.ts. */
+/** @param root the prefix of all paths on the disk, as in src/core/ports/host.ts. */
 export const configFilesBelow = (root: string): ConfigFiles => ({
   readFile: (path) => nodeConfigFiles.readFile(root + path),
   glob: (pattern, warn) =>

@@ -1,7 +1,7 @@
 // The housekeeping timers of a server. An interval starts when the previous run has ended, so runs never overlap.
-import { messageOf } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import type { Clock, Timer } from '../../../ports/clock.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
 
 export class PeriodicTasks {
   readonly #clock: Clock

@@ -5,10 +5,10 @@
 //                              need not be written
 //   ULID/damage-mark.json      makes the block a damaged one in the catalog, so that its local samples are uploaded
 //                              again
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { isDamage } from '../../tsdb/block/corrupt.ts'
-import { uploadOf, type Bucket } from '../buckets/bucket.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { uploadOf, type Bucket } from '../clients/bucket.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { findDamage } from './checksums.ts'
 import type { HistoryBlock } from './description.ts'
 import { markAsDamaged, marks, removeMark } from './marks.ts'

@@ -1,17 +1,17 @@
 // Reads a block in a bucket from beginning to end, and compares the CRCs that its files carry
-// (src/tsdb/index/format.ts, src/tsdb/block/chunk-segments.ts). Every program writes these, so nothing has to be
-// recorded at the upload.
+// (src/storage/tsdb/index/format.ts, src/storage/tsdb/block/chunk-segments.ts). Every program writes these, so nothing
+// has to be recorded at the upload.
 //
 // It does not use the readers of queries. They need room for the index on the disk, and a full disk gets room only
 // after this check.
-import { utf8Text } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { smallest } from '../../base/extremes.ts'
+import { utf8Text } from '../../../core/base/bytes.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { smallest } from '../../../core/base/extremes.ts'
 import { segmentHeaderBytes, segmentMagic, segmentName } from '../../tsdb/block/chunk-segments.ts'
 import { corrupt, isDamage } from '../../tsdb/block/corrupt.ts'
 import { indexHeaderBytes, indexMagic, seriesAlign, tocBytes } from '../../tsdb/index/format.ts'
-import type { Bucket } from '../buckets/bucket.ts'
+import type { Bucket } from '../clients/bucket.ts'
 import { readDescription, storedLabelsOf, type HistoryBlock } from './description.ts'
 
 /** Small enough to arrive within the timeout of a read on any link that can take the uploads. */

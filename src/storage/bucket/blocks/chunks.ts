@@ -2,18 +2,18 @@
 // buffer, which is reused.
 //
 //   a chunk in a segment file:  ┌ length <uvarint> │ encoding <u8> │ data │ CRC32 <u32> ┐
-import type { Cancellation } from '../../base/cancel.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { growTo } from '../../base/grow-column.ts'
-import type { SampleColumns } from '../../model/samples.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { corrupt } from '../../tsdb/block/corrupt.ts'
 import { chunkEncoding, decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { decodeXorWithin, lookAheadBytes } from '../../tsdb/chunks/xor.ts'
 import type { SeriesEntry } from '../../tsdb/index/reader.ts'
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import { decodeDownsampled, downsampledEncoding, type Aggregate } from '../downsampling/downsampled.ts'
 import { type Fetcher, gapBytesMin, joinedSparingly } from '../fetcher.ts'
-import { inParallel } from '../../base/concurrency-limit.ts'
+import { inParallel } from '../../../core/base/concurrency-limit.ts'
 import type { HistoryBlock } from './description.ts'
 
 /** Longer than most chunks; the length of the last one of a series is known only when it is read. */

@@ -1,10 +1,10 @@
 // meta.json of a block in a bucket, as Thanos writes it, and the little of it that stays in memory:
 // a bucket may have tens of thousands of blocks.
 // Source: thanos pkg/block/metadata/meta.go.
-import { utf8Text } from '../../base/bytes.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { count, fail, integer, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
-import { labelsFromObject, type Labels } from '../../model/labels.ts'
+import { utf8Text } from '../../../core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { count, fail, integer, list, object, text, textOf, withDefault, type Shape } from '../../../core/base/shape.ts'
+import { labelsFromObject, type Labels } from '../../../core/model/labels.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
 import { parseExemptions, type Exemption } from './exemptions.ts'
 

@@ -1,13 +1,13 @@
 // Checks a block on the local disk before its upload. The uploaded meta.json lists the files with the sizes that they
 // have then, so in the bucket a truncated block would look complete.
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { listNumbered } from '../../ports/foreign-files.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { listNumbered } from '../../../core/ports/foreign-files.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { readMeta } from '../../tsdb/block/meta.ts'
-import type { ByteRange } from '../buckets/bucket.ts'
-import { DirectoryBucket } from '../buckets/directory.ts'
+import type { ByteRange } from '../clients/bucket.ts'
+import { DirectoryBucket } from '../clients/directory.ts'
 import { checkFiles } from './checksums.ts'
 
 const bytesPerStep = 2 << 20

@@ -1,7 +1,7 @@
 // Marks beside the blocks of a bucket, as Thanos writes and reads them.
 // Source: thanos pkg/block/metadata/markers.go, pkg/block/block.go.
-import { utf8Bytes } from '../../base/bytes.ts'
-import { uploadOf, type Bucket } from '../buckets/bucket.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { uploadOf, type Bucket } from '../clients/bucket.ts'
 
 /** Thanos does not know the last one (check.ts). */
 export const marks = {

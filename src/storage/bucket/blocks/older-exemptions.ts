@@ -1,6 +1,6 @@
 // When release 0.3 merged the patches of consecutive windows, it did not exempt the time between the last sample of one
 // and the first sample of the next. The downsampled points on both sides would count as deleted.
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import { union } from '../ranges.ts'
 
 const windowMs = 2 * 3_600_000

@@ -1,7 +1,7 @@
 // Patch blocks add samples to a time for which the bucket already has a block, such as late or backfilled ones. Thanos'
 // compactor halts when it finds overlapping blocks, so they lie in promhive/patches/, where it does not look, until
 // they are merged into the other block. Their names identify them, so all other code addresses them like any block.
-import type { Bucket } from '../buckets/bucket.ts'
+import type { Bucket } from '../clients/bucket.ts'
 
 const directory = 'promhive/patches/'
 /** Takes the place of the first random letters of a ULID. */

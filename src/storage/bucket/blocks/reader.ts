@@ -1,17 +1,17 @@
 // Reads series of one block in a bucket, in a handful of requests:
 //
 //   index: tables at its ends ─▶ posting lists ─▶ entries of the series found ─▶ their chunks, neighbours in one request ─▶ samples
-import type { Cancellation } from '../../base/cancel.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { type PageCache, PagedFile } from '../../tsdb/block/pages.ts'
 import { seriesAlign, tocBytes } from '../../tsdb/index/format.ts'
 import { IndexReader, SeriesEntry } from '../../tsdb/index/reader.ts'
 import { selectPostings } from '../../tsdb/index/select.ts'
 import { FetchedChunks } from './chunks.ts'
 import type { HistoryBlock } from './description.ts'
-import type { ByteRange } from '../buckets/bucket.ts'
-import type { TimeRange } from '../cover.ts'
+import type { ByteRange } from '../clients/bucket.ts'
+import type { TimeRange } from '../block-choice.ts'
 import type { FetchedFile } from '../fetched-files.ts'
 import { type Fetcher, joined } from '../fetcher.ts'
 

@@ -4,11 +4,11 @@
 //
 // A block leaves the bucket in two steps: it gets a deletion mark, and after the delete delay its objects are removed.
 // Its description is its meta.json; a block without one is partial.
-import { appendAll } from '../../base/append-all.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Bucket } from '../buckets/bucket.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Bucket } from '../clients/bucket.ts'
 import { markForDeletion, marks } from './marks.ts'
 
 /** A block in the bucket, and the wall time of the check that it has passed. */

@@ -1,13 +1,13 @@
 // Uploads a block as Thanos does: chunks, index, and meta.json last, because readers ignore a block without this file.
 // Source: thanos pkg/block/block.go, Upload.
-import type { Cancellation } from '../../base/cancel.ts'
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { labelsToObject, type Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { listNumbered } from '../../ports/foreign-files.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { labelsToObject, type Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { listNumbered } from '../../../core/ports/foreign-files.ts'
 import { encodeMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
-import { uploadOf, type Bucket, type UploadSource } from '../buckets/bucket.ts'
+import { uploadOf, type Bucket, type UploadSource } from '../clients/bucket.ts'
 
 export type UploadedAs = Readonly<{
   /** The external labels. */

@@ -1,5 +1,5 @@
 // Signs requests with the key of an Azure storage account. Source: learn.microsoft.com "Authorize with Shared Key".
-import { hmacSha256 } from '../../base/digests.ts'
+import { hmacSha256 } from '../../../core/base/digests.ts'
 
 export type AzureRequest = Readonly<{
   method: string

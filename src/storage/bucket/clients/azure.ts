@@ -1,11 +1,11 @@
 // A container in Azure Blob Storage. Source: learn.microsoft.com "Blob service REST API".
-import type { Cancellation } from '../../base/cancel.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { md5 } from '../../base/digests.ts'
-import type { AzureOptions } from '../../config/objstore/clouds.ts'
-import { azureTokens, type AzureIdentity } from '../../cloud/azure.ts'
-import { readXml } from '../../cloud/xml.ts'
-import type { HttpResponse } from '../../ports/http.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { md5 } from '../../../core/base/digests.ts'
+import type { AzureOptions } from '../../../config/objstore/clouds.ts'
+import { azureTokens, type AzureIdentity } from '../../../core/cloud/azure.ts'
+import { readXml } from '../../../core/cloud/xml.ts'
+import type { HttpResponse } from '../../../core/ports/http.ts'
 import { azureSignature } from './azure-signature.ts'
 import { BucketClient } from './client.ts'
 import {

@@ -1,7 +1,7 @@
 // Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its
 // protocol), gcs.ts, azure.ts.
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 
 /** `modifiedMs`: when the object was written, by the bucket's clock; NaN or missing if the bucket does not say. */
 export type BucketObject = Readonly<{ key: string; sizeBytes: number; modifiedMs?: number }>

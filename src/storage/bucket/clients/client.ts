@@ -1,12 +1,12 @@
 // The HTTP client of a bucket: limits concurrent requests, retries those that may succeed later,
 // and turns the errors of all services into the same PromhiveErrors.
-import type { Cancellation } from '../../base/cancel.ts'
-import { messageOf, PromhiveError, type ErrorCode } from '../../base/errors.ts'
-import { redactUrl } from '../../model/net/url.ts'
-import type { BucketTransport } from '../../config/objstore/http.ts'
-import type { HttpResponse, HttpClient, HttpRequest } from '../../ports/http.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { messageOf, PromhiveError, type ErrorCode } from '../../../core/base/errors.ts'
+import { redactUrl } from '../../../core/model/net/url.ts'
+import type { BucketTransport } from '../../../config/objstore/http.ts'
+import type { HttpResponse, HttpClient, HttpRequest } from '../../../core/ports/http.ts'
 import { errorIn, readTimeoutMs, type BucketPorts, type ObjectRequest } from './requests.ts'
-import { doubledWaitMs } from '../../base/back-off.ts'
+import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
 type Operation = Readonly<{
   /** For messages: `cannot ‹verb› ‹what›`. */

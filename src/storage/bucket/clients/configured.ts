@@ -1,6 +1,6 @@
 // The bucket that a configuration names. When the bucket refuses the credentials, the configuration is read again,
 // because it may have new ones by now.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Bucket, BucketObject } from './bucket.ts'
 import { objstoreConfigOf, openBucket } from './open.ts'
 import type { BucketPorts } from './requests.ts'

@@ -1,8 +1,8 @@
 // A bucket that is a directory (`type: FILESYSTEM`): for one machine, for disks that several machines share, and for
 // trying things out.
-import { PromhiveError } from '../../base/errors.ts'
-import { compareText } from '../../model/labels.ts'
-import { makeDurableDirectory, replaceFileAsync, type Disk } from '../../ports/disk.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { compareText } from '../../../core/model/labels.ts'
+import { makeDurableDirectory, replaceFileAsync, type Disk } from '../../../core/ports/disk.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 
 /**

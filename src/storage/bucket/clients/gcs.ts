@@ -1,8 +1,8 @@
 // A bucket in Google Cloud Storage. Its XML API has the protocol of S3 with Google's tokens.
 // Source: cloud.google.com/storage/docs/xml-api/reference-methods.
-import { crc32c } from '../../base/crc32c.ts'
-import type { GcsOptions } from '../../config/objstore/clouds.ts'
-import { googleLogin } from '../../cloud/google.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import type { GcsOptions } from '../../../config/objstore/clouds.ts'
+import { googleLogin } from '../../../core/cloud/google.ts'
 import { BucketClient } from './client.ts'
 import { loginApi, type BucketPorts } from './requests.ts'
 import { S3Bucket, type S3Dialect } from './s3.ts'

@@ -1,7 +1,7 @@
 // Counts the requests to a bucket. After a failure, further requests fail at once for a while,
 // so that not every query waits for a bucket that does not answer.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { isRefusal, type Bucket, type BucketObject } from './bucket.ts'
 
 /** How long requests fail without being sent. */

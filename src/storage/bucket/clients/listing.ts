@@ -1,7 +1,7 @@
 // Follows the pages of a list for all kinds of object storage. Whatever a list lacks looks lost or half uploaded, so a
 // list that cannot be read to its end is an error, and never a shorter list.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { HttpResponse } from '../../ports/http.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { HttpResponse } from '../../../core/ports/http.ts'
 import type { BucketObject } from './bucket.ts'
 
 /** The query parameters that select a page; none for the first. */

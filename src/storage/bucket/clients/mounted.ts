@@ -1,7 +1,7 @@
 // The mount point of a disk that is not mounted looks like an empty bucket. Queries would lack its samples without a
 // warning, and new blocks would be hidden by the next mount. So a directory that had blocks and is now empty counts as
 // unavailable.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Bucket } from './bucket.ts'
 
 /** @param hadBlocks whether the last list of this bucket had blocks that were not marked for deletion. */

@@ -1,7 +1,7 @@
 // Promhive's own small objects in a bucket, such as deletions and claims. Each is a line of JSON.
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Shape } from '../../base/shape.ts'
+import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Shape } from '../../../core/base/shape.ts'
 import { uploadOf, type Bucket } from './bucket.ts'
 
 export function putRecord(bucket: Bucket, key: string, record: object): Promise<void> {

@@ -1,12 +1,12 @@
 // The parts of requests and responses that all kinds of object storage share. client.ts sends them.
-import { Cancel, type Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { Api } from '../../cloud/api.ts'
-import type { LoginPorts } from '../../cloud/login-ports.ts'
-import type { HttpClientOptions } from '../../model/http-options.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Http, HttpResponse, HttpRequest } from '../../ports/http.ts'
+import { Cancel, type Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { Api } from '../../../core/cloud/api.ts'
+import type { LoginPorts } from '../../../core/cloud/login-ports.ts'
+import type { HttpClientOptions } from '../../../core/model/http-options.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Http, HttpResponse, HttpRequest } from '../../../core/ports/http.ts'
 import type { Bucket, BucketObject, ByteRange } from './bucket.ts'
 
 /** A request to the service that has the bucket. */

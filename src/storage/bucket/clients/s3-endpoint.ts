@@ -2,8 +2,8 @@
 // the others may not know a new bucket for a day, and only the dual-stack ones have IPv6.
 //
 // A firewall or private DNS may serve only the configured host. So the two hosts alternate until one has responded.
-import { awsDomain } from '../../base/aws/domain.ts'
-import type { S3Options } from '../../config/objstore/s3.ts'
+import { awsDomain } from '../../../core/base/aws/domain.ts'
+import type { S3Options } from '../../../config/objstore/s3.ts'
 
 /**
  * The public endpoints of AWS, after the bucket's name if that is in the host. Private and FIPS endpoints are never

@@ -1,11 +1,11 @@
 // A bucket in S3, or in another service with its protocol. Source: docs.aws.amazon.com "Amazon S3 API reference".
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { md5 } from '../../base/digests.ts'
-import type { S3Options } from '../../config/objstore/s3.ts'
-import { readXml } from '../../cloud/xml.ts'
-import type { HttpRequest, HttpResponse } from '../../ports/http.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { md5 } from '../../../core/base/digests.ts'
+import type { S3Options } from '../../../config/objstore/s3.ts'
+import { readXml } from '../../../core/cloud/xml.ts'
+import type { HttpRequest, HttpResponse } from '../../../core/ports/http.ts'
 import { BucketClient } from './client.ts'
 import {
   completed,

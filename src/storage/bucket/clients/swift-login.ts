@@ -1,9 +1,9 @@
 // Tokens for OpenStack's object storage, by the three versions of its authentication.
-import { utf8Bytes } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { SwiftOptions } from '../../config/objstore/oci-swift.ts'
-import type { Api } from '../../cloud/api.ts'
-import { openstackLogin } from '../../cloud/openstack.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { SwiftOptions } from '../../../config/objstore/oci-swift.ts'
+import type { Api } from '../../../core/cloud/api.ts'
+import { openstackLogin } from '../../../core/cloud/openstack.ts'
 import { loginApi, type BucketPorts } from './requests.ts'
 
 /** The account's URL, without a slash at its end, and a token for it. */

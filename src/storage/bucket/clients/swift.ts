@@ -1,18 +1,18 @@
 // A container in OpenStack's object storage. Source: docs.openstack.org "Object Storage API".
 //
 // A large object is a list of parts. The parts are objects as well, below `segments/` or in a container of their own.
-import type { Cancellation } from '../../base/cancel.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { hexOf, md5 } from '../../base/digests.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { count, list, object, text, type Shape } from '../../base/shape.ts'
-import { parseJsonText } from '../../base/text-file.ts'
-import type { SwiftOptions } from '../../config/objstore/oci-swift.ts'
-import type { HttpResponse } from '../../ports/http.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { hexOf, md5 } from '../../../core/base/digests.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { count, list, object, text, type Shape } from '../../../core/base/shape.ts'
+import { parseJsonText } from '../../../core/base/text-file.ts'
+import type { SwiftOptions } from '../../../config/objstore/oci-swift.ts'
+import type { HttpResponse } from '../../../core/ports/http.ts'
 import { BucketClient } from './client.ts'
 import { queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
-import { inParallel } from '../../base/concurrency-limit.ts'
+import { inParallel } from '../../../core/base/concurrency-limit.ts'
 import { below, pagesOf, type Page } from './listing.ts'
 import { swiftLogin, type SwiftLogin } from './swift-login.ts'
 

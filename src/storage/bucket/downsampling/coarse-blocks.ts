@@ -1,9 +1,9 @@
 // Writes blocks of downsampled points: from one finer block, or by joining several consecutive blocks of the same
 // resolution.
-import type { Steps } from '../../base/steps.ts'
-import type { Labels } from '../../model/labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactedUlid, ulidFrom } from '../../tsdb/block/ulid.ts'

@@ -1,6 +1,6 @@
 // Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the
 // counter's true last value, with the same timestamp.
-import type { SampleColumns } from '../../model/samples.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { beforeWindow, type Points } from '../points.ts'
 
 /**

@@ -6,9 +6,9 @@
 //
 // The counter adds up growth over resets. It begins with the first true value, and its last point is followed by the
 // last true value, with the same timestamp. This gives the growth up to the next chunk.
-import { PromhiveError } from '../../base/errors.ts'
-import { divide } from '../../model/histogram-arithmetic.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { divide } from '../../../core/model/histogram-arithmetic.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { chunkEncoding, decodeChunk, sampleCount } from '../../tsdb/chunks/decode.ts'
 
 export const downsampledEncoding = 0xff

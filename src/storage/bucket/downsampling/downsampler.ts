@@ -4,12 +4,12 @@
 // The growth of a float counter between two chunks is known, because each chunk has its first and last true value.
 // So finer points are merged only as whole chunks.
 // A native histogram has no such values; there a chunk ends where its counter is reset.
-import { assert } from '../../base/assert.ts'
-import { ByteWriter } from '../../base/bytes.ts'
-import { add, boundsMatch, withCounterReset } from '../../model/histogram-arithmetic.ts'
-import { detectReset } from '../../model/histogram-reset.ts'
-import { counterReset, type Histogram } from '../../model/histogram.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { add, boundsMatch, withCounterReset } from '../../../core/model/histogram-arithmetic.ts'
+import { detectReset } from '../../../core/model/histogram-reset.ts'
+import { counterReset, type Histogram } from '../../../core/model/histogram.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { chunkEncoding } from '../../tsdb/chunks/decode.ts'
 import { encodeChunks, samplesPerChunk, type ChunkData } from '../../tsdb/chunks/encode.ts'
 import { encodeXorView } from '../../tsdb/chunks/xor.ts'

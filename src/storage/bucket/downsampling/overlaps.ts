@@ -1,12 +1,12 @@
 // A series may have both downsampled points and finer samples for one time: in the storage, or in a patch block. They
 // cannot be merged, because a point does not tell which samples it stands for. So each window is taken from the side
 // that has more samples of it.
-import { firstAtOrBeyond } from '../../kernels/counter.ts'
-import { firstAfter } from '../../kernels/window.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { firstAtOrBeyond } from '../../../promql/kernels/counter.ts'
+import { firstAfter } from '../../../promql/kernels/window.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { copySample } from '../../tsdb/chunks/encode.ts'
 import { mergeInto } from '../../tsdb/query/merged-source.ts'
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import { beforeWindow } from '../points.ts'
 import { allTime, difference, intersection } from '../ranges.ts'
 import type { Piece } from '../piece.ts'

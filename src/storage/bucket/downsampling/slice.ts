@@ -1,7 +1,7 @@
 // Cuts a chunk of downsampled points (downsampled.ts) to a range of time.
-import { SampleColumns } from '../../model/samples.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { copySample, type ChunkData } from '../../tsdb/chunks/encode.ts'
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import { decodeParts, type DownsampledParts } from './downsampled.ts'
 import { encodeParts } from './downsampler.ts'
 import { indexesIn } from './overlaps.ts'

@@ -6,11 +6,11 @@
 //   counter          grows evenly from point to point, and gets samples at both ends of each range
 //   other functions  a window is cut at the ends of the ranges, and its samples are divided among the pieces by their
 //                    length
-import { add, multiply, subtract, withCounterReset } from '../../model/histogram-arithmetic.ts'
-import { detectReset } from '../../model/histogram-reset.ts'
-import { counterReset, type Histogram } from '../../model/histogram.ts'
-import type { SampleColumns } from '../../model/samples.ts'
-import { isStaleAt } from '../../model/staleness.ts'
+import { add, multiply, subtract, withCounterReset } from '../../../core/model/histogram-arithmetic.ts'
+import { detectReset } from '../../../core/model/histogram-reset.ts'
+import { counterReset, type Histogram } from '../../../core/model/histogram.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
+import { isStaleAt } from '../../../core/model/staleness.ts'
 import { copySample } from '../../tsdb/chunks/encode.ts'
 import { beforeWindow, type Points } from '../points.ts'
 

@@ -4,7 +4,7 @@
 // A copy is a storage made from the blocks of another, its original. A deletion's `owner` is the labels of the server
 // that made it, and its id is a ULID with its time. The standing says whether this server holds the claim on its labels
 // (`refused`: another does), and up to which time deletions under them are known to be its own (null: all are).
-import { labelsEqual } from '../../model/labels.ts'
+import { labelsEqual } from '../../../core/model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { DamagedBlock } from '../blocks/description.ts'
 import { type Catalog, type CatalogEntry, emptyCatalog } from '../catalog.ts'

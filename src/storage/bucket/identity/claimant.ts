@@ -27,14 +27,14 @@
 // In the stored identity, `renewedMs` is the last renewal and `startedMs` the first start since; 0 if there was none.
 // `rivalRenewals` counts how often a rival renewed while this server waited, which shows that both ran at once. A
 // restored backup has no tokens. A fork is a copy with its own labels and id, in the family of its original.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { largest } from '../../base/extremes.ts'
-import type { Logger } from '../../base/logger.ts'
-import { Serial } from '../../base/serial.ts'
-import { labelsEqual, labelsKey, printLabels, type Labels } from '../../model/labels.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { isRefusal, type Bucket } from '../buckets/bucket.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { Serial } from '../../../core/base/serial.ts'
+import { labelsEqual, labelsKey, printLabels, type Labels } from '../../../core/model/labels.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { isRefusal, type Bucket } from '../clients/bucket.ts'
 import { readServers } from '../catalog-file.ts'
 import { derivedId, familyOf, holdersOf, lastLabelsOf, missedRenewalsMax, runningAmong, type Claim } from './claims.ts'
 import { isProbed, probe, putClaim, readClaims } from './claims.ts'

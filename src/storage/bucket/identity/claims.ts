@@ -6,13 +6,13 @@
 //
 // Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional
 // write is needed.
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { count, flag, integer, list, object, text, withDefault } from '../../base/shape.ts'
-import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
+import { count, flag, integer, list, object, text, withDefault } from '../../../core/base/shape.ts'
+import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
-import { uploadOf, type Bucket } from '../buckets/bucket.ts'
-import { putRecord, recordDecoder } from '../buckets/records.ts'
+import { uploadOf, type Bucket } from '../clients/bucket.ts'
+import { putRecord, recordDecoder } from '../clients/records.ts'
 
 export type Claim = Readonly<{
   labels: Labels

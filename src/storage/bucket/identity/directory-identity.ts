@@ -1,9 +1,9 @@
 // The identity of this data directory while its server runs (identity-file.ts). It makes the tokens, and recognizes
 // them in claims.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { Claim } from './claims.ts'
 import {
   identityOfOrigin,

@@ -1,9 +1,9 @@
 // ‹data›/promhive/history/labels.json: who a data directory is in its bucket, and the tokens that prove it
 // (claimant.ts).
-import { count, integer, list, object, text, withDefault } from '../../base/shape.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
+import { count, integer, list, object, text, withDefault } from '../../../core/base/shape.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../../core/ports/state-file.ts'
 import { olderLabels } from './older-labels.ts'
 import { renameShape, type Rename } from './renames.ts'
 
@@ -29,7 +29,7 @@ export type StoredIdentity = Readonly<{
   unnamedMs: number
 }>
 
-/** What a backup says of its storage (src/storage/shared/origin-file.ts). */
+/** What a backup says of its storage (src/storage/shards/shared/origin-file.ts). */
 export type Origin = Readonly<{ labels: Labels; id?: string | undefined; takenMs?: number | undefined }>
 
 export const noIdentity: StoredIdentity = {

@@ -1,6 +1,6 @@
 // Describes a server's change of external labels for the bucket (renames.ts).
-import { largest } from '../../base/extremes.ts'
-import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
 import { holdersOf } from './claims.ts'

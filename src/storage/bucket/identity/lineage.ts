@@ -1,7 +1,7 @@
 // Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are one storage's, and
 // which are a fork's.
-import { largest } from '../../base/extremes.ts'
-import { labelsEqual, withoutLabels, type Labels } from '../../model/labels.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import { labelsEqual, withoutLabels, type Labels } from '../../../core/model/labels.ts'
 import { interned } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
 import { familyOf, holdersOf, runningAmong } from './claims.ts'

@@ -1,8 +1,8 @@
 // Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name
 // their server.
-import { utf8Text } from '../../base/bytes.ts'
-import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { utf8Text } from '../../../core/base/bytes.ts'
+import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { SourceExtent } from '../sources.ts'
 import { readServers } from '../catalog-file.ts'
 import type { Catalog } from '../catalog.ts'

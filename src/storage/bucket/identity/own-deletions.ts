@@ -4,13 +4,13 @@
 // A deletion's `owner` is the external labels of the server that made it, and its id is a ULID with the time of the
 // request. Labels can change: `presentOf` maps former labels to the present ones of the same storage. The ledger is the
 // storage's own list of applied deletions.
-import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
 import { holdersOf, lastLabelsOf } from './claims.ts'
 import type { Origin } from './identity-file.ts'
 import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
-import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
 
 /**
  * Gives a deletion of the ledger the present labels. One that came with the samples of another storage stays

@@ -1,5 +1,5 @@
 // What a bucket's records leave open about its servers, so that the operator has to decide.
-import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import type { Catalog } from '../catalog.ts'
 import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from '../sources.ts'
 import { holdersOf } from './claims.ts'

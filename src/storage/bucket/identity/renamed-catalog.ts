@@ -3,11 +3,11 @@
 //                   ─────── shared past ───────┐ copied
 //   original        ███████████████████████████████████████      the fork reads the left part as its own, and uploads none of it again
 //   fork                                 ░░░░░░████████████      ░ it has uploaded these before the original did: others skip them
-import { largest } from '../../base/extremes.ts'
-import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { interned, storedLabelsOf, type HistoryBlock } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import type { Lineage, SharedPast } from './lineage.ts'
 import { allTime, before, difference, intersection, rangeOf, union } from '../ranges.ts'
 import { asReplica, kindOf, type HistoryIdentity } from '../sources.ts'

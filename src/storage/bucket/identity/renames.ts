@@ -5,12 +5,12 @@
 // The owner of the old labels has proved that by its claim (claimant.ts), and its change becomes final by itself. A
 // copy or a backup that starts with new labels only shares the past of the old ones, unless the operator says that it
 // replaces their owner (lineage.ts).
-import { shellWord } from '../../base/escapes.ts'
-import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
-import { labelPairs, printLabels, type Labels } from '../../model/labels.ts'
+import { shellWord } from '../../../core/base/escapes.ts'
+import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../../../core/base/shape.ts'
+import { labelPairs, printLabels, type Labels } from '../../../core/model/labels.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
-import type { Bucket } from '../buckets/bucket.ts'
-import { putRecord, recordDecoder } from '../buckets/records.ts'
+import type { Bucket } from '../clients/bucket.ts'
+import { putRecord, recordDecoder } from '../clients/records.ts'
 
 /**
  * Servers record `unconfirmed`. The operator decides on `same` (both sets of labels are one server's) or `copy` (two

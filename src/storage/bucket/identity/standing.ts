@@ -1,9 +1,9 @@
 // What a server may do in its bucket. That depends on the claim: the object in the bucket that says which storage uses
 // a set of external labels. claimant.ts checks the claim, and renews it with a token that the data directory keeps.
-import { printLabels, type Labels } from '../../model/labels.ts'
+import { printLabels, type Labels } from '../../../core/model/labels.ts'
 import { deletionsPrefix } from '../deletions.ts'
 import { labelFlags } from './renames.ts'
-import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
 
 export type Standing = Readonly<{
   /** The external labels that the server has in the bucket. They follow the configured ones once these are claimed. */

@@ -1,17 +1,17 @@
-// Decides when the bucket's blocks are checked (src/history/blocks/check.ts): before the local samples of their time
-// expire, when they are marked for deletion while the storage still has those samples, and for `cluster verify`.
+// Decides when the bucket's blocks are checked (src/storage/bucket/blocks/check.ts): before the local samples of their
+// time expire, when they are marked for deletion while the storage still has those samples, and for `cluster verify`.
 //
 // A check downloads a block and compares its checksums. `coverage.expected` lists the blocks that the bucket should
 // have for the time of the local samples.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 import type { CheckRequest, CheckResult } from '../blocks/check.ts'
 import type { BucketCopy } from '../blocks/remove.ts'
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import type { HistoryStatus } from '../status.ts'
 import { finestBlocks, markedAmong, type BucketBlock } from '../lost-blocks.ts'
 import { rangeOf, touches } from '../ranges.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { HistoryState } from './state.ts'
 
 export type BlockChecksDependencies = Readonly<{

@@ -1,12 +1,12 @@
 // The main thread's client of the history thread, which reads and writes the bucket. It matches responses to calls by
 // id, forwards cancellations, and restarts the thread if it exits.
-import type { Cancellation } from '../../base/cancel.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 import type { HistoryStatus } from '../status.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { failureOf, PendingCalls } from './pending-calls.ts'
-import type { Compute, RunningWorker, WorkerEntry } from '../../ports/compute.ts'
+import type { Compute, RunningWorker, WorkerEntry } from '../../../core/ports/compute.ts'
 import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, LocalStorage, ToHistory } from './protocol.ts'
 
 export type HistoryClientDependencies = Readonly<{

@@ -1,4 +1,4 @@
-// Keeps the deletions of the storage and of the bucket (src/history/deletions.ts) equal.
+// Keeps the deletions of the storage and of the bucket (src/storage/bucket/deletions.ts) equal.
 //
 //   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ restored blocks
 //
@@ -12,17 +12,17 @@
 // The status sorts the bucket's deletions: `deletions` are meant for this storage, unproven ones may be, unrelated ones
 // are from another storage with the same labels, and a partner's are from the other server of an HA pair. An uploaded
 // block is exempt from a deletion if its samples were written later.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 import { doubted } from '../coverage.ts'
 import type { HistoryStatus } from '../status.ts'
 import { missedRenewalsMax } from '../identity/claims.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { HistoryState } from './state.ts'
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import type { Deletion } from '../../../protocols/bus/history-messages.ts'
-import type { Labels } from '../../model/labels.ts'
-import { missingFrom, recordOnly, requestsOf, type RequestedDeletion } from '../../storage/shared/ledger.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { missingFrom, recordOnly, requestsOf, type RequestedDeletion } from '../../shards/shared/ledger.ts'
 import type { KeptSamples } from './kept-samples.ts'
 import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 

@@ -1,12 +1,12 @@
 // Reports samples that match a deletion which may not have been meant for them, so that only the operator may delete
 // them: local samples after the storage has missed a deletion, and samples in a bucket that was attached after one.
-import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
-import type { Deletion } from '../../../protocols/bus/history-messages.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { printMatcher } from '../../promql/print.ts'
-import { missingFrom } from '../../storage/shared/ledger.ts'
-import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { manualTopics, type ManualTopic } from '../../../../protocols/http/manual-topics.ts'
+import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { printMatcher } from '../../../promql/print.ts'
+import { missingFrom } from '../../shards/shared/ledger.ts'
+import { operations, type SeriesHolders } from '../../shards/shared/operations.ts'
 import { deletionsPrefix } from '../deletions.ts'
 
 export type KeptSamplesDependencies = Readonly<{

@@ -1,12 +1,12 @@
 // What a leaf needs of a bucket: the resolution to read, the aggregate of downsampled windows, and the steps that the
 // bucket serves.
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import type { Aggregate } from '../downsampling/downsampled.ts'
 import type { LookedAt } from '../downsampling/spread.ts'
-import type { HistorySelector } from '../reading.ts'
+import type { HistorySelector } from '../query-access.ts'
 import type { SampleUse } from '../series-samples.ts'
-import type { Leaf } from '../../promql/engine.ts'
-import { stepsReading } from '../../promql/leaf/windows.ts'
+import type { Leaf } from '../../../promql/engine.ts'
+import { stepsReading } from '../../../promql/leaf/windows.ts'
 
 /**
  * `auto`: a fifth of the step, as in Thanos. `finest`: the finest that there is. Both fall back to coarser blocks where

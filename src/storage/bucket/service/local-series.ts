@@ -1,16 +1,16 @@
 // The history thread's view of this server's storage, for steps whose windows have samples both there and in the
 // bucket. It requests local samples for a few series at a time, with the operations that serve the series API and
 // remote read.
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import type { LocalSeries } from '../selection.ts'
-import { labelsKey, labelValue, type Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { unpackLabels } from '../../model/packed-labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { labelsKey, labelValue, type Labels } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { unpackLabels } from '../../../core/model/packed-labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { mergeInto } from '../../tsdb/query/merged-source.ts'
-import type { SeriesColumns } from '../../storage/shared/operations.ts'
+import type { SeriesColumns } from '../../shards/shared/operations.ts'
 import type { LocalStorage } from './protocol.ts'
-import type { ReadScope } from '../reading.ts'
+import type { ReadScope } from '../query-access.ts'
 
 /** The samples that one request should return. */
 const batchSamples = 500_000

@@ -1,12 +1,12 @@
 // Serves the history thread's requests for local samples on the main thread: from the storage of this server or of the
 // whole hive, and from the series that remote read has fetched for the query.
-import { Cancel, type Cancellation } from '../../base/cancel.ts'
-import { labelValue } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import { packLabels } from '../../model/packed-labels.ts'
-import type { Gaps } from '../../storage/shared/gaps.ts'
-import { operations, type Operation, type SeriesColumns, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { Cancel, type Cancellation } from '../../../core/base/cancel.ts'
+import { labelValue } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { packLabels } from '../../../core/model/packed-labels.ts'
+import type { Gaps } from '../../shards/shared/gaps.ts'
+import { operations, type Operation, type SeriesColumns, type SeriesHolders } from '../../shards/shared/operations.ts'
 import type { LocalStorage } from './protocol.ts'
 
 /** @param gaps collects the shards that cannot be read. */

@@ -1,6 +1,6 @@
 // The `promhive_history_*` metrics, which describe the bucket and this server's work on it.
-import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
-import { operationNames } from '../buckets/guarded.ts'
+import { singleMetric, type MetricFamily } from '../../../core/base/metrics.ts'
+import { operationNames } from '../clients/guarded.ts'
 import type { HistoryStatus } from '../status.ts'
 
 /** @param failing for each task of the main thread, whether its last attempt has failed. */

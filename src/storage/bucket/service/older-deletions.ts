@@ -2,9 +2,9 @@
 // nodes pass them on to the others. They are added to the ledger, or they would count as missed and be repeated. The
 // file stays as it is.
 import { deletionShape } from '../deletions.ts'
-import { recordOnly } from '../../storage/shared/ledger.ts'
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import { recordOnly } from '../../shards/shared/ledger.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
 import type { HistoryState } from './state.ts'
 
 const recorded = new WeakSet<Deletion>()

@@ -1,5 +1,5 @@
 // Matches replies from another thread to the calls that wait for them.
-import { messageOf, PromhiveError, queryFailureDetail } from '../../base/errors.ts'
+import { messageOf, PromhiveError, queryFailureDetail } from '../../../core/base/errors.ts'
 import type { Reply } from './protocol.ts'
 
 export class PendingCalls {

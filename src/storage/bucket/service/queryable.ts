@@ -6,12 +6,12 @@
 // `hidden` are the steps to omit because samples cannot be read, and `lacks` the warnings about those samples.
 import type { Queryable, RawSelection, Read } from '../../query/queryable.ts'
 import { gapsOf } from '../../query/shards-queryable.ts'
-import { Gaps } from '../../storage/shared/gaps.ts'
-import type { SeriesHolders } from '../../storage/shared/operations.ts'
+import { Gaps } from '../../shards/shared/gaps.ts'
+import type { SeriesHolders } from '../../shards/shared/operations.ts'
 import { localStorage } from './local-storage.ts'
 import type { LocalStorage } from './protocol.ts'
 import type { HistoryQueries, OwnSeries } from './querying.ts'
-import { plainResults } from '../../storage/shared/query-protocol.ts'
+import { plainResults } from '../../shards/shared/query-protocol.ts'
 
 /** @param holders serve local samples for the steps that need both them and the bucket. */
 export function withBucket(inner: Queryable, history: HistoryQueries, holders: SeriesHolders): Queryable {

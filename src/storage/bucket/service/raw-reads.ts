@@ -4,15 +4,15 @@
 // Where the raw samples have expired, downsampled points take their place. A response cannot mark them, and the client
 // evaluates them as samples. So its hints choose the aggregate, and the read fails if they show that its function
 // cannot work on points.
-import type { UseHints } from '../../../protocols/remote/read.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { MemoryAccount } from '../../base/query-memory/account.ts'
-import { copiedBytes } from '../../base/query-memory/estimate.ts'
-import type { Labels } from '../../model/labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { SeriesChunks, SeriesColumns } from '../../storage/shared/operations.ts'
+import type { UseHints } from '../../../../protocols/remote/read.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { MemoryAccount } from '../../../core/base/query-memory/account.ts'
+import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { SeriesChunks, SeriesColumns } from '../../shards/shared/operations.ts'
 import { encodeChunks } from '../../tsdb/chunks/encode.ts'
-import type { HistorySelector, Reading } from '../reading.ts'
+import type { HistorySelector, Reading } from '../query-access.ts'
 import { SeriesSamples } from '../series-samples.ts'
 import { replicaOrder } from '../target-outages.ts'
 import { dependsOnEachSample, useBy } from './leaf-selector.ts'

@@ -9,20 +9,20 @@
 // status, `trouble` is the last failure of the bucket, and `lastSources` the servers and times of the last saved list.
 // A partner is the other server of an HA pair.
 import type { HistoryState } from './state.ts'
-import { Gaps } from '../../storage/shared/gaps.ts'
-import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
-import { largest, smallest } from '../../base/extremes.ts'
-import type { TimeRange } from '../cover.ts'
+import { Gaps } from '../../shards/shared/gaps.ts'
+import { operations, type SeriesHolders } from '../../shards/shared/operations.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
+import type { TimeRange } from '../block-choice.ts'
 import { uncoveredBy, type LocalBlock } from '../coverage.ts'
 import type { HistoryStatus } from '../status.ts'
 import { before, difference, intersection, union } from '../ranges.ts'
-import type { ReadScope } from '../reading.ts'
+import type { ReadScope } from '../query-access.ts'
 import { kindOf } from '../sources.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { blockHints } from '../../tsdb/block/meta.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { StorageWorkers } from '../../shards/main/workers.ts'
 import { uploadDelayMs } from '../unlisted.ts'
-import type { Coverage } from '../../../protocols/bus/history-messages.ts'
+import type { Coverage } from '../../../../protocols/bus/history-messages.ts'
 
 export type ReadScopeDependencies = Readonly<{
   storage: Readonly<{ workers: StorageWorkers; holders: SeriesHolders; leavingUntilMs(): number }>

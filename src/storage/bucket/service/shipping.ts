@@ -1,5 +1,5 @@
-// Brings the bucket up to date, one window after the other, and records the result (src/history/coverage.ts). New
-// windows, late samples and backfilled blocks all take this route, on a single server and in a hive.
+// Brings the bucket up to date, one window after the other, and records the result (src/storage/bucket/coverage.ts).
+// New windows, late samples and backfilled blocks all take this route, on a single server and in a hive.
 //
 //   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
 //
@@ -10,18 +10,18 @@
 // In the coverage, `uncovered` are times at which the storage may lack samples of the bucket, `lost` those whose blocks
 // the bucket has lost, and `expected` the blocks that it should have. Unlike a `Window`, a `TimeRange` includes its
 // end.
-import type { TimeRange } from '../cover.ts'
+import type { TimeRange } from '../block-choice.ts'
 import { compared, neverMs, observed, type Comparison, type Observation } from '../coverage.ts'
 import type { HistoryStatus } from '../status.ts'
 import { markedAmong } from '../lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches } from '../ranges.ts'
 import type { CollectedWindow } from '../window.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { BlockChecks } from './block-checks.ts'
 import type { HistoryState } from './state.ts'
-import { assert } from '../../base/assert.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Coverage } from '../../../protocols/bus/history-messages.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Coverage } from '../../../../protocols/bus/history-messages.ts'
 
 /** The time [startMs, endMs). */
 export type Window = Readonly<{ startMs: number; endMs: number }>

@@ -1,16 +1,16 @@
-// What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it
-// has applied, and its uploaded blocks. All are statements about this storage's samples, so they are kept in its data
-// directory, and not in a backup. The deletions are only a copy, in memory, of the ledgers of all shards
-// (src/storage/shared/ledger.ts).
-import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+// What a storage knows about its relation to the bucket: the coverage (src/storage/bucket/coverage.ts), the deletions
+// that it has applied, and its uploaded blocks. All are statements about this storage's samples, so they are kept in
+// its data directory, and not in a backup. The deletions are only a copy, in memory, of the ledgers of all shards
+// (src/storage/shards/shared/ledger.ts).
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 import { noCoverage } from '../coverage.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { TimeRange } from '../cover.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import type { TimeRange } from '../block-choice.ts'
 import type { BlockShard } from '../../tsdb/block/meta.ts'
-import { count, object, text } from '../../base/shape.ts'
-import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
-import type { Coverage, Deletion } from '../../../protocols/bus/history-messages.ts'
+import { count, object, text } from '../../../core/base/shape.ts'
+import { readState, writeState, type StateFormat } from '../../../core/ports/state-file.ts'
+import type { Coverage, Deletion } from '../../../../protocols/bus/history-messages.ts'
 
 export type HistoryStateDependencies = Readonly<{
   disk: Disk

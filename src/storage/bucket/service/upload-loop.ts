@@ -2,11 +2,11 @@
 //
 // In a hive, one node does this for all. What a server may write depends on its standing: whether it holds the claim on
 // its external labels in the bucket (../identity/standing.ts).
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
 import type { HistoryClient } from './client.ts'
-import { ClockJump, trustAfterMs } from '../../storage/main/clock-jump.ts'
+import { ClockJump, trustAfterMs } from '../../shards/main/clock-jump.ts'
 import type { Deleting } from './deleting.ts'
 import type { Shipping } from './shipping.ts'
 

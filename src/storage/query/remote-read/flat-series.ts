@@ -1,15 +1,16 @@
-// Stores series of another server in a few long columns. A trial (src/trial/) sends the same series to the storage
-// workers at each evaluation of a rule, and copying objects for each series between threads would take several times as
-// long as the query. The samples stay in their chunks, which take about an eighth of the memory of decoded samples.
+// Stores series of another server in a few long columns. A trial (src/analysis/trial/) sends the same series to the
+// storage workers at each evaluation of a rule, and copying objects for each series between threads would take several
+// times as long as the query. The samples stay in their chunks, which take about an eighth of the memory of decoded
+// samples.
 //
 // Series i has the labels labelIds[labelStarts[i] … labelStarts[i + 1]), which are indexes into `texts`, and the chunks
 // [chunkStarts[i], chunkStarts[i + 1]). Chunk k has the bytes [byteStarts[k], byteStarts[k + 1]).
 // nameIds[i] is the index of the metric name, or 0 without a name. hashes[i] decides the series' shard.
-import type { ChunkedSeries, ReadChunk } from '../../../protocols/remote/read-chunks.ts'
-import { IdList, LabelIds } from '../../model/label-ids.ts'
-import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { FlatSeries } from '../../storage/shared/query-protocol.ts'
+import type { ChunkedSeries, ReadChunk } from '../../../../protocols/remote/read-chunks.ts'
+import { IdList, LabelIds } from '../../../core/model/label-ids.ts'
+import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { FlatSeries } from '../../shards/shared/query-protocol.ts'
 import { decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
 import { hashOf } from './series-part.ts'

@@ -1,8 +1,8 @@
 // Tells a remote server what a query does with the samples of a leaf, so that it can read less. Source: prometheus
 // promql/engine.go (populateSeries). Equal selectors share a leaf, so a function is named only if the leaf applies it
 // for all of them.
-import type { ReadHints } from '../../../protocols/remote/read-client.ts'
-import type { Leaf } from '../../promql/leaf/leaf.ts'
+import type { ReadHints } from '../../../../protocols/remote/read-client.ts'
+import type { Leaf } from '../../../promql/leaf/leaf.ts'
 
 export function hintsOf({ grid, work, operations = [], aggregates, wantsVector }: Leaf): ReadHints {
   // The grid of an instant query has one step of 1 ms.

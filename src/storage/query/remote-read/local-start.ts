@@ -1,5 +1,5 @@
 // The start of the local blocks. As in Prometheus, servers without `read_recent` are asked only for earlier samples.
-import { largest, smallest } from '../../base/extremes.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
 
 /** @param headsFromMs time of the oldest sample that is not in a block. */
 export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[], headsFromMs: number): number {

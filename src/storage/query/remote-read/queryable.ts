@@ -1,8 +1,8 @@
 // Adds the series of the servers in `remote_read` to reads. Like Prometheus, it does not ask them for names and values
 // of labels.
-import type { AskedQuery } from '../../../protocols/remote/read-client.ts'
-import { nativeMatchers } from '../../promql/native-as-classic.ts'
-import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
+import type { AskedQuery } from '../../../../protocols/remote/read-client.ts'
+import { nativeMatchers } from '../../../promql/native-as-classic.ts'
+import type { LeavesRequest } from '../../shards/shared/query-protocol.ts'
 import type { Queryable } from '../queryable.ts'
 import { hintsOf } from './hints.ts'
 import type { RemoteRead } from './reader.ts'

@@ -1,12 +1,12 @@
 // Presents series of other servers as a part of a storage worker's data, so that queries merge them with local series.
-import { ByteWriter } from '../../base/bytes.ts'
-import { largest, smallest } from '../../base/extremes.ts'
-import { encodeLabels, placementHash } from '../../model/label-bytes.ts'
-import type { IdList, LabelIds } from '../../model/label-ids.ts'
-import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
+import { encodeLabels, placementHash } from '../../../core/model/label-bytes.ts'
+import type { IdList, LabelIds } from '../../../core/model/label-ids.ts'
+import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
-import type { RemoteColumns } from '../../storage/shared/query-protocol.ts'
+import type { RemoteColumns } from '../../shards/shared/query-protocol.ts'
 
 const labelBytes = new ByteWriter(1024)
 

@@ -1,8 +1,8 @@
 // Measures a data directory as `du` does, by the kind of its files.
-import type { DirectoryUsage, SpaceKind } from '../../../protocols/http/storage-responses.ts'
-import { isAbsent, isShortage } from '../../base/file-errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Allocation, Disk } from '../../ports/disk.ts'
+import type { DirectoryUsage, SpaceKind } from '../../../../protocols/http/storage-responses.ts'
+import { isAbsent, isShortage } from '../../../core/base/file-errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Allocation, Disk } from '../../../core/ports/disk.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
 
 /** Enough for 30,000 blocks. */

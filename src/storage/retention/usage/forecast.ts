@@ -5,8 +5,8 @@
 // The day follows new targets quickly. Its own bytes would overstate the growth, because its blocks are not merged yet,
 // and each repeats all labels. The history of the free space would be no better: it shows no growth once retention
 // removes blocks, and it includes other programs.
-import type { StorageForecast } from '../../../protocols/http/storage-responses.ts'
-import { largest } from '../../base/extremes.ts'
+import type { StorageForecast } from '../../../../protocols/http/storage-responses.ts'
+import { largest } from '../../../core/base/extremes.ts'
 import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
 import { sumOfBytes } from '../../tsdb/sampling/draw.ts'
 import { periodsOf } from './periods.ts'

@@ -1,5 +1,5 @@
 // Arranges blocks on a time line.
-import type { BlockPeriod } from '../../../protocols/http/storage-responses.ts'
+import type { BlockPeriod } from '../../../../protocols/http/storage-responses.ts'
 import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
 
 /** The times that have blocks, oldest first. Blocks that overlap, such as those of different shards, share a period. */

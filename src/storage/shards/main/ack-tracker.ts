@@ -6,13 +6,13 @@
 // append settles when all its parts have ended. If no ack comes, two timeouts apply:
 // - After `appliedWaitMs`, the appends resolve as `pending`: their samples are durable, but queries may not see them.
 // - After `forgetMs`, the record is dropped too, so that its size no longer counts against the limit for new appends.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { counted } from '../shared/counts.ts'
 import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
 import type { AppenderOptions } from './appender-options.ts'
 import { leave, type Part, type Sealed, type ShardOutbox } from './shard-outbox.ts'
 import type { WriterLimits } from './writer-limits.ts'
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../../core/base/assert.ts'
 
 /** A durable record that awaits its ack. `parts` is empty once its callers have stopped waiting. */
 type RecordWaiter = {

@@ -1,6 +1,6 @@
 // What the appender (appender.ts) is constructed with.
-import type { Clock } from '../../ports/clock.ts'
-import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { AppendOutcome, Log } from '../../../../cluster/ports.ts'
 
 /**
  * A log, or a wrapper that spools records while the log is down. `spooled`: the record is durable, and is appended to

@@ -10,20 +10,26 @@
 //
 // A `PendingAppend` collects the result of one call. It has a part in each record with its samples, and settles once it
 // is `sealed` (gets no more parts) and all parts have ended. Appends of scrapes linger: they wait briefly for others.
-import { assert } from '../../base/assert.ts'
-import { ByteWriter } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { growTo } from '../../base/grow-column.ts'
-import type { AppendResult, Appender, HistogramSample, SampleBatch, SeriesHandle } from '../../model/appender.ts'
-import { encodeLabels, placementHash } from '../../model/label-bytes.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { origin } from '../../model/senders/sample-origin.ts'
-import { hiveShardsMax, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type {
+  AppendResult,
+  Appender,
+  HistogramSample,
+  SampleBatch,
+  SeriesHandle,
+} from '../../../core/model/appender.ts'
+import { encodeLabels, placementHash } from '../../../core/model/label-bytes.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { origin } from '../../../core/model/senders/sample-origin.ts'
+import { hiveShardsMax, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
 import { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import { GroupCommit } from './group-commit.ts'
-import { HistogramOrder } from '../../../protocols/bus/histogram-order.ts'
+import { HistogramOrder } from '../../../../protocols/bus/histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
 import { RecordSender } from './record-sender.ts'
@@ -31,9 +37,9 @@ import { unappliedBytesMax } from './record-backlog.ts'
 import { beginPart, takeRef, type ShardOutbox } from './shard-outbox.ts'
 import { hiddenAppends } from './unfinished-appends.ts'
 import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
-import type { LimitsOf } from '../../../protocols/bus/write-batch.ts'
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
+import type { LimitsOf } from '../../../../protocols/bus/write-batch.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { HiddenAppends } from '../../../../protocols/bus/append-report.ts'
 
 export type { RecordLog }
 

@@ -1,6 +1,6 @@
 // Continues the counters of storage workers after the workers have been replaced, so that a change of their number does
 // not show in rates.
-import type { MetricFamily, MetricSample } from '../../base/metrics.ts'
+import type { MetricFamily, MetricSample } from '../../../core/base/metrics.ts'
 
 const keyOf = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string =>
   `${name}${suffix} ${labels.join(' ')}`

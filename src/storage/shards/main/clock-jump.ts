@@ -1,7 +1,7 @@
 // Notices when the wall clock jumps ahead.
 // Work that cannot be undone, such as retention, waits until the clock is set back or has kept its new time for a
 // while.
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 
 const hourMs = 3_600_000
 /** Smaller jumps do little harm, and are usually corrections. */

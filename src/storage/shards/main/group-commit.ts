@@ -2,7 +2,7 @@
 //
 // A fixed wait would limit the throughput of senders that wait for each response. So requests wait only until half of
 // the recently concurrent ones are together, while the other half is being written. One or two senders never wait.
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
 
 const waitMsMax = 50
 /**

@@ -1,5 +1,5 @@
 // The main thread's view of a shard that a storage worker holds (workers.ts).
-import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import { firstModulusOf } from '../../../../protocols/bus/shard-numbers.ts'
 
 /** A replay in progress. `done` is called when the records up to offset `end` are applied. */
 type Replay = { end: number; readonly done: () => void }

@@ -1,6 +1,6 @@
 // The losses of this node's replicas, in the main thread. A worker reports a loss before it responds to the request
 // that found it.
-import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
 import type { Gaps } from '../shared/gaps.ts'
 import { affecting, isGap, spansOf } from '../shared/losses.ts'
 

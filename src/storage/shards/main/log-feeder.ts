@@ -8,10 +8,10 @@
 //
 // `held` is the main thread's state of a shard (held-shard.ts). Each transition replaces the object `held.state`, so
 // asynchronous work compares it by identity to learn that it is obsolete (`isOver`).
-import { every } from '../../ports/clock.ts'
-import type { RunningWorker } from '../../ports/compute.ts'
-import type { Log, LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
-import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
+import { every } from '../../../core/ports/clock.ts'
+import type { RunningWorker } from '../../../core/ports/compute.ts'
+import type { Log, LogReadFailure, LogRecord } from '../../../../cluster/ports.ts'
+import { modulusOfRecord } from '../../../../protocols/bus/write-batch.ts'
 import { endReplay, noteApplied, unfollow, type HeldShard } from './held-shard.ts'
 import { splitReplica, type SplitSteps } from './replica-split.ts'
 import type { Operation } from '../shared/operations.ts'

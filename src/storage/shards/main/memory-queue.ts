@@ -1,4 +1,4 @@
-// Runs queries and other reads within the memory that the budget has for them (src/base/query-memory/pool.ts).
+// Runs queries and other reads within the memory that the budget has for them (src/core/base/query-memory/pool.ts).
 //
 //   attempt ──a reservation fails──▶ release everything ──▶ wait until the wanted memory is free ──▶ next attempt
 //                                          └──▶ QUERY_LIMIT, if it could never be free
@@ -14,13 +14,13 @@
 // A reservation is the memory of one attempt, and `restart` cancels the attempt so that it is repeated. Clients'
 // queries are all but those of rules; together they may use `pool.clientBytes`. A query is small if it needs at most
 // 1/32 of the pool. Its rank is its priority and time of arrival.
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
-import type { ThreadMemory } from '../../base/query-memory/account.ts'
-import { priorities, slotsMax, type MemoryPool, type Priority } from '../../base/query-memory/pool.ts'
-import { Reservation, type Rank } from '../../base/query-memory/reservation.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { singleMetric, type MetricFamily } from '../../../core/base/metrics.ts'
+import type { ThreadMemory } from '../../../core/base/query-memory/account.ts'
+import { priorities, slotsMax, type MemoryPool, type Priority } from '../../../core/base/query-memory/pool.ts'
+import { Reservation, type Rank } from '../../../core/base/query-memory/reservation.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 
 export type MemoryDemand = Readonly<{
   priority: Priority

@@ -1,8 +1,8 @@
 // Tracks the series that this node has announced to one shard, so that they can be announced again if a new log
 // replaces a lost one. Announcements stay packed as they were sent, at about 40 bytes per series.
-import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
-import { WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
+import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
+import { WriteBatchBuilder, type LimitsOf } from '../../../../protocols/bus/write-batch.ts'
 
 /** The series that one record announces and releases. */
 export type OpenSeriesEntry = Readonly<{ sequence: number; announced: Uint8Array; released: readonly number[] }>

@@ -1,8 +1,8 @@
 // What the log feeder (log-feeder.ts) needs from the rest of a hive, mainly to recover a replica whose log is
 // truncated, lost or replaced.
-import type { LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
-import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { LogReadFailure, LogRecord } from '../../../../cluster/ports.ts'
+import { isLaterLog } from '../../../../protocols/bus/cluster-table.ts'
+import type { Offset, ShardId } from '../../../core/model/ids.ts'
 
 /** The progress of a replica: its last record, in the log that begins at `log`. */
 export type ReplicaPosition = Readonly<{ log: Offset; offset: Offset }>

@@ -1,12 +1,12 @@
 // Collects the result of one call of `append`. Its samples may be spread over records of several shards, with a part in
 // each. The object itself becomes the result, so `AppendResult` documents most of its counters.
-import type { AppendResult, SeriesHandle, Transaction } from '../../model/appender.ts'
-import { origin, type Origin } from '../../model/senders/sample-origin.ts'
-import type { LimitCause } from '../../model/series-limits.ts'
+import type { AppendResult, SeriesHandle, Transaction } from '../../../core/model/appender.ts'
+import { origin, type Origin } from '../../../core/model/senders/sample-origin.ts'
+import type { LimitCause } from '../../../core/model/series-limits.ts'
 import { outcome } from '../../tsdb/head/head.ts'
 import { refusalText } from './refusal-text.ts'
 import type { Refusal } from '../shared/refusals.ts'
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../../core/base/assert.ts'
 
 const lateOutcomes: readonly number[] = [outcome.outOfOrder, outcome.outOfBounds, outcome.tooOld]
 

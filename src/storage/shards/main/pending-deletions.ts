@@ -2,8 +2,8 @@
 // without a warning, so it must not be reported as done. Sending it again is no way to find out, because that would
 // also delete samples written since.
 import type { LogAppender } from './appender.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 
 const waitMsMax = 60_000
 const pollMs = 500

@@ -1,8 +1,8 @@
 // Tracks the requests to storage workers that await a response. Each has a cancellation flag in shared memory, which a
 // busy worker can see without reading its messages.
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { reservationOf } from '../../base/query-memory/reservation.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { reservationOf } from '../../../core/base/query-memory/reservation.ts'
 import { cancelSlots } from '../shared/worker-protocol.ts'
 
 type Request = Readonly<{

@@ -3,7 +3,7 @@
 // A worker applies all records in its message port before it begins or continues a request, such as a query. If readers
 // refilled the port at once, rules would not finish until a backlog of days was applied. So while a request is pending,
 // readers wait until the worker has applied what it had, and then a little longer.
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
 
 /** Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the port. */
 export const unappliedBytesMax = 8 << 20

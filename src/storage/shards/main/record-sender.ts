@@ -8,17 +8,17 @@
 //
 // A record has a part for each append that shares it: the part's `owner`. In a hive, `outbox.open` keeps the
 // announcements, so that they can be sent again if a log is lost.
-import { limits } from '../../base/limits.ts'
-import { untilMark } from '../../ports/clock.ts'
-import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import { modulusOf, parentOf, powerOfTwoBelow } from '../../../protocols/bus/shard-numbers.ts'
-import { markClockCheck, markModulus, WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { untilMark } from '../../../core/ports/clock.ts'
+import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
+import { modulusOf, parentOf, powerOfTwoBelow } from '../../../../protocols/bus/shard-numbers.ts'
+import { markClockCheck, markModulus, WriteBatchBuilder, type LimitsOf } from '../../../../protocols/bus/write-batch.ts'
 import type { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import { childOutbox, endPart, failQueue, giveBackRefs, leave, newOutbox, type ShardOutbox } from './shard-outbox.ts'
 import { noteSealed } from './unfinished-appends.ts'
 import type { WriterLimits } from './writer-limits.ts'
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../../core/base/assert.ts'
 
 /**
  * The pause after a record was spooled, that is, kept on the local disk because the log is down. Spooled records are

@@ -1,5 +1,5 @@
 // Turns a shard's rejection of a sample into the error message that the writer gets.
-import { formatFloatG } from '../../model/number-text.ts'
+import { formatFloatG } from '../../../core/model/number-text.ts'
 import { outcome } from '../../tsdb/head/head.ts'
 import type { Refusal } from '../shared/refusals.ts'
 

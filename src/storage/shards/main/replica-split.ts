@@ -5,10 +5,10 @@
 //   link the child's files, narrow the parent ─▶ apply the record ─▶ snapshot of the parent ─▶ open the child
 //
 // An open child may be added to the table, so it is opened last: from then on, no crash can undo the parent's split.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { ShardId } from '../../model/ids.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { ShardId } from '../../../core/model/ids.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { operations, type Operation } from '../shared/operations.ts'
 import type { OtherReplicas } from './other-replicas.ts'
 

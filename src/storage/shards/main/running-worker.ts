@@ -1,6 +1,6 @@
 // The main thread's view of one storage worker (workers.ts), which outlives the restarts of its thread.
-import type { Clock } from '../../ports/clock.ts'
-import type { RunningWorker } from '../../ports/compute.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { RunningWorker } from '../../../core/ports/compute.ts'
 import type { ToWorker } from '../shared/worker-protocol.ts'
 import type { HeldShard } from './held-shard.ts'
 import type { WorkerLoad } from './worker-load.ts'

@@ -5,14 +5,14 @@
 //
 // Several appends share a record, each with its own part. An append counts its outstanding parts in `owner.parts`, and
 // `owner.settle` resolves or rejects it once none is left.
-import type { AppendOutcome } from '../../../cluster/ports.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { appendAll } from '../../base/append-all.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import type { AppendOutcome } from '../../../../cluster/ports.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
 import { OpenSeries } from './open-series.ts'
 import type { PendingAppend } from './pending-append.ts'
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../../core/base/assert.ts'
 
 /** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
 export type Part = {

@@ -1,8 +1,8 @@
 // Removes the records that a shard's snapshots cover from its log.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Log } from '../../../cluster/ports.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Log } from '../../../../cluster/ports.ts'
 
 type TrimDependencies = Readonly<{
   clock: Clock

@@ -6,7 +6,7 @@
 // are built and then sealed: encoded for sending.
 import { hiddenMsMax } from '../shared/isolation.ts'
 import type { Part, ShardOutbox } from './shard-outbox.ts'
-import type { EntryRange, HiddenAppends } from '../../../protocols/bus/append-report.ts'
+import type { EntryRange, HiddenAppends } from '../../../../protocols/bus/append-report.ts'
 
 /** Bounds the list of records if a transaction is abandoned. */
 const listedMsMax = 6 * hiddenMsMax

@@ -1,7 +1,7 @@
 // Measures how busy the storage workers are with records and queries, in windows of a fixed length. Background jobs do
 // not count, because nobody waits for them. No timer runs while the workers are idle, so that a small server is not
 // woken up for this.
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
 
 export const loadWindowMs = 1_500
 

@@ -1,8 +1,8 @@
 // Batches the records for a storage worker, because a message between threads costs more than applying a record.
 // Records that nobody waits for are deferred for some seconds, or until a request needs them.
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { WorkerRecord } from '../shared/worker-protocol.ts'
-import { hasDeletions } from '../../../protocols/bus/write-batch.ts'
+import { hasDeletions } from '../../../../protocols/bus/write-batch.ts'
 import { RecordBacklog } from './record-backlog.ts'
 
 /** The size of a message with replayed records. */

@@ -6,7 +6,7 @@
 // Running queries start again, so that a heavy one gets the new workers. Other requests and streamed responses cannot
 // be repeated, so the change waits for them, and is given up if they take long. It is also given up, and nothing
 // changes, if a snapshot cannot be written.
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { hiddenMsMax, type Visibility } from '../shared/isolation.ts'
 import type { StorageWorkers } from './workers.ts'
 

@@ -1,8 +1,8 @@
 // Keeps the number of storage workers at what the node needs (worker-demand.ts), and tries again later if it cannot be
 // changed now.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { every } from '../../ports/clock.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { every } from '../../../core/ports/clock.ts'
 import { usefulWorkers, WorkerDemand, type WorkerLimits } from './worker-demand.ts'
 import { resizeWorkers, type ResizeDependencies } from './worker-resize.ts'
 

@@ -1,9 +1,9 @@
 // The settings and callbacks of the storage workers (workers.ts).
-import type { CollectGarbage } from '../../base/query-memory/account.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Rng } from '../../base/rng.ts'
-import type { Compute, WorkerEntry } from '../../ports/compute.ts'
+import type { CollectGarbage } from '../../../core/base/query-memory/account.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Rng } from '../../../core/base/rng.ts'
+import type { Compute, WorkerEntry } from '../../../core/ports/compute.ts'
 import type { WorkerSetup } from '../shared/worker-protocol.ts'
 import type { OtherReplicas } from './other-replicas.ts'
 

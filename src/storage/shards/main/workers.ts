@@ -5,10 +5,10 @@
 // A `Running` is one worker; its field `worker` is the thread, or null while there is none. In a hive, records of a
 // shard that another node serves may be deferred: they wait in the worker's outbox, and are sent before a request reads
 // that shard. A shard's modulus is the power of two by which it selects series hashes; a split doubles it.
-import type { Cancellation } from '../../base/cancel.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { noteWork } from '../../base/work.ts'
-import { backOffMs, restartDefault } from '../../base/back-off.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { noteWork } from '../../../core/base/work.ts'
+import { backOffMs, restartDefault } from '../../../core/base/back-off.ts'
 import { close, newShard, noteApplied, unfollow } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
 import {
@@ -30,10 +30,10 @@ import {
   type WorkerStatus,
   type ToWorker,
 } from '../shared/worker-protocol.ts'
-import { memoryBudget } from '../../base/memory/memory-budget.ts'
-import { ThreadMemory } from '../../base/query-memory/account.ts'
-import { MemoryPool, newPoolSetup } from '../../base/query-memory/pool.ts'
-import { reservationOf } from '../../base/query-memory/reservation.ts'
+import { memoryBudget } from '../../../core/base/memory/memory-budget.ts'
+import { ThreadMemory } from '../../../core/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup } from '../../../core/base/query-memory/pool.ts'
+import { reservationOf } from '../../../core/base/query-memory/reservation.ts'
 import { MemoryQueue } from './memory-queue.ts'
 import { KnownLosses } from './known-losses.ts'
 import { LogFeeder, type ReadableLog } from './log-feeder.ts'

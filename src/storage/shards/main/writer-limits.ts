@@ -1,16 +1,16 @@
 // The appender's part of the series limits. Only a shard can tell whether a series is new, so the appender puts the
 // limits into each record that announces series, and learns from the acks which were refused. It drops their further
 // samples itself, until their writer releases them and opens them again.
-import { growTo } from '../../base/grow-column.ts'
-import type { SampleBatch, SeriesHandle } from '../../model/appender.ts'
-import { labelBytes, labelEnd } from '../../model/label-bytes.ts'
-import { labelValue, type Labels } from '../../model/labels.ts'
-import { CauseTable, forgottenCause, type LimitCause, type ShardLimits } from '../../model/series-limits.ts'
-import { isStale, isStaleAt } from '../../model/staleness.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type { SampleBatch, SeriesHandle } from '../../../core/model/appender.ts'
+import { labelBytes, labelEnd } from '../../../core/model/label-bytes.ts'
+import { labelValue, type Labels } from '../../../core/model/labels.ts'
+import { CauseTable, forgottenCause, type LimitCause, type ShardLimits } from '../../../core/model/series-limits.ts'
+import { isStale, isStaleAt } from '../../../core/model/staleness.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { nextCapacity } from '../../tsdb/head/columns.ts'
-import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
-import type { BatchLimits } from '../../../protocols/bus/batch-parts.ts'
+import { AnnouncementReader } from '../../../../protocols/bus/announcements.ts'
+import type { BatchLimits } from '../../../../protocols/bus/batch-parts.ts'
 import type { Refusal } from '../shared/refusals.ts'
 import type { PendingAppend } from './pending-append.ts'
 

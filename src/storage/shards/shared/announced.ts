@@ -2,14 +2,14 @@
 // use only its ref, a number. So a reader starts from a base, which is a checkpoint of all valid refs taken by a
 // storage worker, and updates it with every record. Each publisher (one run of a node that writes to the log) has its
 // own refs.
-import { growTo } from '../../base/grow-column.ts'
-import { taggedReplica, untagged } from '../../model/senders/replica-tag.ts'
-import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
-import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import { taggedReplica, untagged } from '../../../core/model/senders/replica-tag.ts'
+import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
+import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import { modulusOfRecord } from '../../../../protocols/bus/write-batch.ts'
 import { publisherEpochs } from './publishers.ts'
-import { setReplica, type PublisherRefs } from '../../pairs/record-verdicts.ts'
+import { setReplica, type PublisherRefs } from '../../../ingest/ha-pairs/record-verdicts.ts'
 import { decision } from './decisions.ts'
 
 /** `add` creates a series from announced label bytes[from, to) and returns its number; `remove` deletes it. */
@@ -74,7 +74,7 @@ export class AnnouncedSeries {
   }
 
   /**
-   * Registers a publisher and drops those that it supersedes, as the storage does (src/storage/worker/shard.ts).
+   * Registers a publisher and drops those that it supersedes, as the storage does (src/storage/shards/worker/shard.ts).
    * Returns null if a later run of the same node is already known.
    */
   #begin(id: number): Publisher | null {

@@ -1,5 +1,5 @@
-// The part of a single server's log that remote write retains (src/remote-write/manager.ts), as retention sees it. A
-// base is a point of a shard's log at which a reader can start.
+// The part of a single server's log that remote write retains (src/storage/remote-write/manager.ts), as retention sees
+// it. A base is a point of a shard's log at which a reader can start.
 
 export interface Backlog {
   /** Whether records from before the newest bases are retained. */

@@ -3,7 +3,7 @@ import { outcome } from '../../tsdb/head/head.ts'
 
 /**
  * Indexes in the array of counts of applied records. The first ones are the outcomes of samples
- * (src/tsdb/head/head.ts).
+ * (src/storage/tsdb/head/head.ts).
  */
 export const counted = {
   appended: outcome.appended,

@@ -1,7 +1,7 @@
 // Collects what is missing from a response, and turns it into warnings. A caller that passes a `Gaps` to a request gets
 // the samples that can be read, rather than an error, when some replicas are down, behind or damaged.
-import { largest, smallest } from '../../base/extremes.ts'
-import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
+import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
 import { isGap, printSpan } from './losses.ts'
 
 export type GapsOptions = Readonly<{

@@ -1,6 +1,6 @@
 // What storage workers pass on to those that replace them, because it is not on the disk.
-import { smallest } from '../../base/extremes.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { smallest } from '../../../core/base/extremes.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
 
 export type InheritedState = Readonly<{ queried: QueriedState; scrub: ScrubState }>
 

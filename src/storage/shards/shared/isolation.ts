@@ -9,9 +9,9 @@
 // An append is finished when all shards have applied it, so an acknowledged sample is never hidden. Waiting for
 // unfinished appends instead would make each query as slow as the slowest disk, and would not keep out those that begin
 // between two stages.
-import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
-import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
-import type { NodeId } from '../../model/ids.ts'
+import type { HiddenAppends } from '../../../../protocols/bus/append-report.ts'
+import type { SpooledId } from '../../../../protocols/bus/peer-message.ts'
+import type { NodeId } from '../../../core/model/ids.ts'
 
 /** What a query must not see, for each publisher (a node's appender). Nothing is hidden of unlisted publishers. */
 export type Isolation = readonly HiddenAppends[]

@@ -1,7 +1,7 @@
 // Writes the list of series for /api/v1/series. Both storage workers and the main thread produce this response.
-import type { Steps } from '../../base/steps.ts'
-import type { JsonBytes } from '../../model/json-bytes.ts'
-import type { Labels } from '../../model/labels.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { JsonBytes } from '../../../core/model/json-bytes.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 
 /** Writes label sets as a JSON array, at most `limit` of them (0 = all). @returns whether there were more. */
 export function* writeLabelSets(sets: readonly Labels[], limit: number, into: JsonBytes): Steps<boolean> {

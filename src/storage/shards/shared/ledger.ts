@@ -4,13 +4,13 @@
 // A `BatchDeletion` is a deletion as a log record carries it. Its optional `request` identifies it outside the log: by
 // an id, a time range, and the external labels of the server that made it (`owner`). A request is inherited if it came
 // with a backup or a joining node.
-import type { BatchDeletion, DeletionRequest } from '../../../protocols/bus/batch-parts.ts'
-import type { ForeignBlock } from '../../../protocols/bus/repair-messages.ts'
+import type { BatchDeletion, DeletionRequest } from '../../../../protocols/bus/batch-parts.ts'
+import type { ForeignBlock } from '../../../../protocols/bus/repair-messages.ts'
 import { Gaps } from './gaps.ts'
 import type { LedgerEntry, StoredLoss } from './manifest-file.ts'
 import { operations, type SeriesHolders } from './operations.ts'
-import { labelsEqual } from '../../model/labels.ts'
-import { equals, type Matcher } from '../../model/matcher.ts'
+import { labelsEqual } from '../../../core/model/labels.ts'
+import { equals, type Matcher } from '../../../core/model/matcher.ts'
 
 export type RequestedDeletion = DeletionRequest & Readonly<{ matchers: readonly Matcher[] }>
 

@@ -1,7 +1,7 @@
 // A loss is a time range in which a replica knows that it may lack samples (docs/internals/repair.md). Reads of that
 // range go to another replica, or get a warning.
-import type { Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import type { Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 
 const gapPrefix = 'gap after '
 

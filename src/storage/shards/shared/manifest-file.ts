@@ -1,14 +1,14 @@
 // ‹data›/promhive/shards/‹shard›/manifest: what a replica should contain, and what it is known to lack.
 //
 //   ┌ CRC-32C of the rest <u32 LE> │ the manifest as MessagePack ┐
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import type { ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { msgpackCodec } from '../../../protocols/msgpack.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
+import { msgpackCodec } from '../../../../protocols/msgpack.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { corrupt, damagedFileOf } from '../../tsdb/block/corrupt.ts'
 import { olderFields, olderProgress, withLedger, type AnyManifest } from './older-manifests.ts'
-import { messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../../core/base/errors.ts'
 
 /** `source` is one of the block's sources, by which a block that was compacted from it is recognized. */
 export type ListedBlock = TimeSpan & Readonly<{ ulid: string; source: string }>

@@ -2,11 +2,11 @@
 // manifests that it copies during an upgrade, so they stay in the file, and are empty unless it has filled them.
 // Up to that release, `deletedUntil` was a file of its own beside the manifest, which copies of a replica still
 // include.
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
-import { count, object } from '../../base/shape.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { CopiedFile } from '../../../../protocols/bus/peer-message.ts'
+import { count, object } from '../../../core/base/shape.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../../core/ports/state-file.ts'
 
 type Deletions = readonly BatchDeletion[]
 export type AnyManifest = Readonly<{ ledger?: Deletions; losses: readonly object[]; importDeletions: Deletions }>

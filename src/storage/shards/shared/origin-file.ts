@@ -4,12 +4,12 @@
 //
 // A new storage moves the folder origin/ into promhive/. An existing storage ignores the folder, because blocks that
 // are copied into its directory must not cause deletions in its own bucket.
-import { originFile } from '../../../protocols/http/backup-responses.ts'
-import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
-import type { Logger } from '../../base/logger.ts'
-import { integer, list, object, text, withDefault } from '../../base/shape.ts'
-import { directoryOf, makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
+import { originFile } from '../../../../protocols/http/backup-responses.ts'
+import type { StorageOrigin } from '../../../../protocols/bus/peer-message.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { integer, list, object, text, withDefault } from '../../../core/base/shape.ts'
+import { directoryOf, makeDurableDirectory, type Disk } from '../../../core/ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../../core/ports/state-file.ts'
 import type { RequestedDeletion } from './ledger.ts'
 
 const format: StateFormat<StorageOrigin> = {

@@ -4,11 +4,11 @@
 //
 // The service sends a `QueryRequest` to the coordinator, and gets a `StageResponse`. While that has leaves, the service
 // sends them to all workers (`LeavesRequest`), and returns their results to the coordinator (`ProvideRequest`).
-import type { Histogram } from '../../model/histogram.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import type { PromqlFeatures } from '../../promql/ast.ts'
-import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../promql/engine.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import type { PromqlFeatures } from '../../../promql/ast.ts'
+import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../../promql/engine.ts'
 import type { Isolation } from './isolation.ts'
 
 /** A query for a storage worker. */

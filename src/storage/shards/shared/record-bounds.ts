@@ -1,8 +1,8 @@
 // Which timestamps a shard accepts from a record. The bounds are fixed per record, so that when a sender catches up,
 // its newest samples of one series do not make those of the next series too old.
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { limits } from '../../base/limits.ts'
-import { origin } from '../../model/senders/sample-origin.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { origin } from '../../../core/model/senders/sample-origin.ts'
 
 /**
  * The timestamps that a record's samples may have, based on the newest sample before the record. Source: prometheus

@@ -1,8 +1,8 @@
 // Encodes the rejected samples of a record as 32-bit words. A shard writes this list into its ack, and the appender
 // reads it.
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { forgottenCause, type LimitCause } from '../../model/series-limits.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
+import { forgottenCause, type LimitCause } from '../../../core/model/series-limits.ts'
 import { outcome } from '../../tsdb/head/head.ts'
 
 /**

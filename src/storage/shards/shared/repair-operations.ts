@@ -11,7 +11,7 @@ import type {
   Loss,
   ReplicaSummary,
   TimeSpan,
-} from '../../../protocols/bus/repair-messages.ts'
+} from '../../../../protocols/bus/repair-messages.ts'
 import { operation, type RangeRequest } from './operations.ts'
 
 /** Asks for the samples of a shard within `span`, as a block in `directory`. */

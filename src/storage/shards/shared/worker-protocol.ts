@@ -3,15 +3,15 @@
 //
 // A foreign block has series of all shards, such as one that Prometheus wrote. A shard's modulus is the power of two by
 // which it selects series hashes; a split doubles it. A loss is a time range in which a shard may lack samples.
-import type { ErrorCode } from '../../base/errors.ts'
+import type { ErrorCode } from '../../../core/base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
-import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
+import type { MemoryBudget } from '../../../core/base/memory/memory-budget.ts'
+import type { MetricFamily } from '../../../core/base/metrics.ts'
 import type { HeadMemory } from '../../tsdb/head/head.ts'
-import type { PoolSetup } from '../../base/query-memory/pool.ts'
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { PoolSetup } from '../../../core/base/query-memory/pool.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
 import type { InheritedState } from './inherited-state.ts'
 import type { LedgerEntry } from './manifest-file.ts'
 

@@ -1,10 +1,10 @@
 // Exports the series behind all refs of a shard's publishers, each with the time of its newest sample, encoded as
 // records. A reader that starts in the middle of the log, such as remote write, needs them because it has missed the
 // announcements.
-import { ByteWriter } from '../../base/bytes.ts'
-import { writeReplicaTag } from '../../model/senders/replica-tag.ts'
-import { markModulus, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import type { Base } from '../../../protocols/bus/peer-responses.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { writeReplicaTag } from '../../../core/model/senders/replica-tag.ts'
+import { markModulus, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import type { Base } from '../../../../protocols/bus/peer-responses.ts'
 import type { Shard } from './shard.ts'
 
 /** Small records let a reader do other work in between. */

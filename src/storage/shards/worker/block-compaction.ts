@@ -1,13 +1,13 @@
 // Merges the blocks of a storage worker, and rewrites blocks without their deleted samples or the series of other
 // shards, in steps between records and requests. Retention, which removes old blocks, is decided for all workers
-// together (src/retention/maintenance.ts).
-import type { Logger } from '../../base/logger.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { ThreadMemory } from '../../base/query-memory/account.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { lacksRoom, withinRoom } from '../../ports/disk-reserve.ts'
-import type { Disk } from '../../ports/disk.ts'
+// together (src/storage/retention/maintenance.ts).
+import type { Logger } from '../../../core/base/logger.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { ThreadMemory } from '../../../core/base/query-memory/account.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { lacksRoom, withinRoom } from '../../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { isOfLateRecords, mergedFormat } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
@@ -25,7 +25,7 @@ import type { Shard } from './shard.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../../core/base/assert.ts'
 
 const compactionJob = 'compaction'
 const cleaningJob = 'clean tombstones'

@@ -1,12 +1,12 @@
 // Replaces a block of a storage worker by a dense one. The job waits in the same queue as merges, so the two never run
-// at once. The main thread chooses the block (src/retention/dense-conversion.ts).
-import { messageOf } from '../../base/errors.ts'
-import { isShortage } from '../../base/file-errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { ThreadMemory } from '../../base/query-memory/account.ts'
-import type { Steps } from '../../base/steps.ts'
-import { checkRoom, lacksRoom, withinRoom } from '../../ports/disk-reserve.ts'
-import type { Disk } from '../../ports/disk.ts'
+// at once. The main thread chooses the block (src/storage/retention/dense-conversion.ts).
+import { messageOf } from '../../../core/base/errors.ts'
+import { isShortage } from '../../../core/base/file-errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { ThreadMemory } from '../../../core/base/query-memory/account.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { checkRoom, lacksRoom, withinRoom } from '../../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { hasOtherLinks } from '../../tsdb/block/directory.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { convertBlock } from '../../tsdb/compact/convert.ts'

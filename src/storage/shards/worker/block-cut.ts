@@ -9,17 +9,17 @@
 // another one.
 //
 // A series is identified by its number in the head. `members` lists the series of a block, sorted by labels.
-import { largest, smallest } from '../../base/extremes.ts'
-import { stepsWhile, type Steps } from '../../base/steps.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
+import { stepsWhile, type Steps } from '../../../core/base/steps.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { blockHints, newCompaction } from '../../tsdb/block/meta.ts'
 import { blockUlid, derivedUlid, lateBlockUlid } from '../../tsdb/block/ulid.ts'
 import { BlockWriter } from '../../tsdb/block/writer.ts'
 import { chunkEncoding, decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { encodeChunks, type ChunkData } from '../../tsdb/chunks/encode.ts'
 import { joinChunks, type FloatEncoding } from '../../tsdb/chunks/join.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { readSeries } from '../../tsdb/head/read.ts'
 import { headChunks } from '../../tsdb/head/chunks.ts'
 import type { Head } from '../../tsdb/head/head.ts'

@@ -12,18 +12,18 @@
 // names its offset in a hint, so that it gets them after another crash too.
 //
 // The foreign blocks of a hive get their deletions from the ledger instead (../shared/ledger.ts).
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import { isForeign } from './block-owners.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
 import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { LedgerEntry } from '../shared/manifest-file.ts'
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../../core/base/assert.ts'
 
 export type BlockDeletionsDependencies = Readonly<{
   isInHive: boolean

@@ -6,7 +6,7 @@ import {
   SummaryMetric,
   type MetricFamily,
   type MetricKind,
-} from '../../base/metrics.ts'
+} from '../../../core/base/metrics.ts'
 import { sampleCount } from '../../tsdb/chunks/decode.ts'
 import type { ChunkData } from '../../tsdb/chunks/encode.ts'
 

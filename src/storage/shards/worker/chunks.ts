@@ -1,14 +1,14 @@
 // Serves remote reads that accept chunks, which take a tenth of the memory of raw samples. It reads each series from
 // the head and the blocks, encodes it again, and pauses regularly for other work.
-import { PromhiveError } from '../../base/errors.ts'
-import { compareLabels } from '../../model/labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { Steps } from '../../base/steps.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { compareLabels } from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { Steps } from '../../../core/base/steps.ts'
 import { encodeChunks } from '../../tsdb/chunks/encode.ts'
-import { storedSeries } from './stored-series.ts'
+import { storedSeries } from './readable-series.ts'
 import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
 import type { WorkerResponse, RequestContext, WorkerState } from './state.ts'
-import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 
 export function* chunksOf(
   state: WorkerState,

@@ -1,18 +1,18 @@
 // Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The first
 // worker of each node manages their files. Each worker reads only its own shards' series from them, so that all samples
 // of a series come from one worker. The same hash filter applies to the blocks that a shard wrote before it split.
-import { ByteWriter } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { largest } from '../../base/extremes.ts'
-import type { Logger } from '../../base/logger.ts'
-import { encodeLabels, placementHash } from '../../model/label-bytes.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { encodeLabels, placementHash } from '../../../core/model/label-bytes.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { PageCache } from '../../tsdb/block/pages.ts'
 import { BlockReader } from '../../tsdb/block/reader.ts'
 import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import type { Shard } from './shard.ts'
 
 export type ForeignBlocksDependencies = Readonly<{

@@ -8,12 +8,12 @@
 //
 // A shard's `limiter` enforces its limits on series and memory. A series is unused if it no longer counts for them, but
 // is still in the head. `shard.retiring` has the series that a stale cut is writing; null if none runs.
-import type { Logger } from '../../base/logger.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { finishSteps, type Steps } from '../../base/steps.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { withinRoom } from '../../ports/disk-reserve.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { finishSteps, type Steps } from '../../../core/base/steps.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { withinRoom } from '../../../core/ports/disk-reserve.ts'
+import { makeDurableDirectory, type Disk } from '../../../core/ports/disk.ts'
 import { isDamaged, linkBlock } from '../../tsdb/block/directory.ts'
 import { headBytes } from '../../tsdb/head/series-usage.ts'
 import { BlockCut, type Destination } from './block-cut.ts'

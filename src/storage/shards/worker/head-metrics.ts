@@ -1,5 +1,5 @@
 // Metrics of the files that a storage worker keeps for its head.
-import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../../core/base/metrics.ts'
 import type { ChunkStore } from '../../tsdb/head/chunk-store.ts'
 import type { WorkerSnapshots } from './snapshots.ts'
 

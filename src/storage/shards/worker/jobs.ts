@@ -1,9 +1,9 @@
 // Runs a storage worker's background jobs, such as snapshots and compactions, in time slices between records and
 // requests. A job is a generator. Urgent jobs run first, one after the other; while one waits for the disk, a
 // non-urgent job may run.
-import { PromhiveError } from '../../base/errors.ts'
-import type { Pause, Steps } from '../../base/steps.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Pause, Steps } from '../../../core/base/steps.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 
 /** A job's steps handle their own errors. */
 type Job = {

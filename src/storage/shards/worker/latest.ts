@@ -1,13 +1,13 @@
 // Reads the newest sample of each series, for /federate. That may be all series of the head, so it pauses for other
 // requests.
-import type { MemoryAccount } from '../../base/query-memory/account.ts'
-import { copiedBytes, labelSetBytes } from '../../base/query-memory/estimate.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { labelsKey, type Labels } from '../../model/labels.ts'
-import { SampleColumns, type SeriesSource } from '../../model/samples.ts'
-import { isStale, isStaleAt } from '../../model/staleness.ts'
-import { storedSeries } from './stored-series.ts'
+import type { MemoryAccount } from '../../../core/base/query-memory/account.ts'
+import { copiedBytes, labelSetBytes } from '../../../core/base/query-memory/estimate.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import { labelsKey, type Labels } from '../../../core/model/labels.ts'
+import { SampleColumns, type SeriesSource } from '../../../core/model/samples.ts'
+import { isStale, isStaleAt } from '../../../core/model/staleness.ts'
+import { storedSeries } from './readable-series.ts'
 import type { LatestResponse, SelectRequest } from '../shared/operations.ts'
 import type { RequestContext, WorkerResponse, WorkerState } from './state.ts'
 

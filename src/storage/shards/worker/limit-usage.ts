@@ -1,7 +1,7 @@
 // Reports how much of the series limits the shards of a storage worker use. The report does not affect which series are
 // admitted.
-import { largest } from '../../base/extremes.ts'
-import type { SeriesLimits } from '../../model/series-limits.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import type { SeriesLimits } from '../../../core/model/series-limits.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { headBytes } from '../../tsdb/head/series-usage.ts'
 import type { LimitUsage } from '../shared/operations.ts'

@@ -1,12 +1,12 @@
 // Asks for the disk space of planned merges. Their size is known only afterwards, because the merged blocks store the
 // labels of a series once. So the estimate is low, and a merge that outgrows its room is cancelled. Such a merge is not
 // repeated at once, because each attempt takes most of the free space for a while.
-import { largest } from '../../base/extremes.ts'
-import type { PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { checkRoom, freeBytesOf, lacksRoom, withinRoom, type DiskWork } from '../../ports/disk-reserve.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import type { PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { checkRoom, freeBytesOf, lacksRoom, withinRoom, type DiskWork } from '../../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { hasOtherLinks } from '../../tsdb/block/directory.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 

@@ -1,17 +1,18 @@
 // Loads a valid snapshot that an older version could not read and renamed to `damaged-snapshot-…`, so that its samples
-// can be recovered (src/data-directory/older-snapshots.ts). It goes into a separate head, and no file is changed.
-import { PromhiveError } from '../../base/errors.ts'
-import { silentLogger } from '../../base/logger.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { readOnlyDisk } from '../../ports/read-only-disk.ts'
+// can be recovered (src/storage/data-directory/older-snapshots.ts). It goes into a separate head, and no file is
+// changed.
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { silentLogger } from '../../../core/base/logger.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { readOnlyDisk } from '../../../core/ports/read-only-disk.ts'
 import { decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { ChunkStore } from '../../tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../tsdb/head/exemplars.ts'
 import { Head } from '../../tsdb/head/head.ts'
 import { checkSnapshot, restoreSnapshot } from '../../tsdb/head/snapshot-read.ts'
-import type { Log, LogRecord } from '../../../cluster/ports.ts'
-import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
+import type { Log, LogRecord } from '../../../../cluster/ports.ts'
+import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'
 import { countsLength } from '../shared/counts.ts'
 import { Shard } from './shard.ts'
 

@@ -1,10 +1,10 @@
 // Remembers which metrics have been read, so that the cardinality page can mark those that nobody uses. It keeps
 // selectors rather than series, which costs a query one entry in a map. In a hive, the queries of all nodes pass
 // through here.
-import { metricNameLabel } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { metricNameLabel } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { selectSeries } from '../../tsdb/head/select.ts'
 import type { QueriedResponse } from '../shared/operations.ts'

@@ -1,6 +1,6 @@
 // What every read of a storage worker sees: the head, the blocks, and hints, which are records that writers have sent
 // directly while the log is down.
-import type { SeriesSource } from '../../model/samples.ts'
+import type { SeriesSource } from '../../../core/model/samples.ts'
 import { mergedSource, type SeriesPart, type SourceScope } from '../../tsdb/query/merged-source.ts'
 import type { RequestContext, WorkerState } from './state.ts'
 

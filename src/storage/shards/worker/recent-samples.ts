@@ -7,9 +7,9 @@
 //
 // An append is unfinished until all shards have applied it. A query's `Isolation` has a report from each publisher: its
 // newest sequence for each shard, and its `unfinished` entries as ranges [shard, sequence, from, to].
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { verdict } from '../../pairs/series-state.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { verdict } from '../../../ingest/ha-pairs/series-state.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { SeriesCaps } from '../../tsdb/head/series-caps.ts'
 import { hiddenMsMax, hiveHiddenMsMax, type Isolation } from '../shared/isolation.ts'

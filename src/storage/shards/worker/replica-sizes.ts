@@ -1,7 +1,7 @@
 // Measures the disk space of a worker's shards, for the placement of replicas (cluster/placement/disk-space.ts).
 import { isForeign } from './block-owners.ts'
 import type { WorkerState } from './state.ts'
-import type { ReplicaSize } from '../../../protocols/bus/heartbeat.ts'
+import type { ReplicaSize } from '../../../../protocols/bus/heartbeat.ts'
 
 /** About the size of meta.json and of the headers of a block's files. */
 const blockOverheadBytes = 1_000

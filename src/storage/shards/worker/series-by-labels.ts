@@ -1,8 +1,8 @@
 // Sorts series by their labels, as a block requires, in short steps. To avoid most string comparisons, the distinct
 // label pairs are sorted once, and series are then compared by the ranks of their pairs.
-import { growTo } from '../../base/grow-column.ts'
-import { freeColumn } from '../../base/short-lived-columns.ts'
-import { sortSteps, type Steps } from '../../base/steps.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import { freeColumn } from '../../../core/base/short-lived-columns.ts'
+import { sortSteps, type Steps } from '../../../core/base/steps.ts'
 import type { Shard } from './shard.ts'
 
 const seriesPerStep = 4096

@@ -1,8 +1,8 @@
 // Collects the label sets for /api/v1/series from heads and blocks, without duplicates, and reserves their memory.
-import type { MemoryAccount } from '../../base/query-memory/account.ts'
-import { labelSetBytes } from '../../base/query-memory/estimate.ts'
-import { compareLabels, labelsKey, type Labels } from '../../model/labels.ts'
-import type { SeriesSet } from '../../model/samples.ts'
+import type { MemoryAccount } from '../../../core/base/query-memory/account.ts'
+import { labelSetBytes } from '../../../core/base/query-memory/estimate.ts'
+import { compareLabels, labelsKey, type Labels } from '../../../core/model/labels.ts'
+import type { SeriesSet } from '../../../core/model/samples.ts'
 
 /**
  * With a limit, this many series are still collected, so that a short list has the first ones in the order of their

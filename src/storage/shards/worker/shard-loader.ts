@@ -1,7 +1,7 @@
 // Loads the shards of a storage worker from their files into its head.
 import { narrowShard } from './shard-split.ts'
-import type { Logger } from '../../base/logger.ts'
-import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { firstModulusOf } from '../../../../protocols/bus/shard-numbers.ts'
 import type { ExemplarRing } from '../../tsdb/head/exemplars.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { headBytes } from '../../tsdb/head/series-usage.ts'
@@ -13,7 +13,7 @@ import { FileBuffer, loadSnapshot, shardDirectory } from '../shared/shard-files.
 import type { SnapshotSchedule } from './snapshot-schedule.ts'
 import type { FromWorker, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Manifests } from './repair/manifests.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 
 export type ShardLoaderDependencies = Readonly<{
   disk: Disk

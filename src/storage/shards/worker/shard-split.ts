@@ -2,10 +2,10 @@
 // parent's head snapshot and blocks, so a split copies no samples. Each of the two then removes the other's series from
 // its head. Their blocks are *wide* until compaction has rewritten them: they still have series of both, and are read
 // through a hash filter.
-import { ByteWriter } from '../../base/bytes.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import type { ShardId } from '../../model/ids.ts'
-import { placementHash } from '../../model/label-bytes.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { makeDurableDirectory, type Disk } from '../../../core/ports/disk.ts'
+import type { ShardId } from '../../../core/model/ids.ts'
+import { placementHash } from '../../../core/model/label-bytes.ts'
 import { canLink, linkBlock, setAsideBlock } from '../../tsdb/block/directory.ts'
 import { writeMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
@@ -13,7 +13,7 @@ import { derivedUlid } from '../../tsdb/block/ulid.ts'
 import { linkShardFiles, removeReplicaFiles, shardDirectory } from '../shared/shard-files.ts'
 import type { Shard } from './shard.ts'
 import { writeManifest, type Manifest } from '../shared/manifest-file.ts'
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../../core/base/assert.ts'
 
 type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifest: Manifest; hive: string | undefined }>
 

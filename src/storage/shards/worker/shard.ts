@@ -2,36 +2,36 @@
 // The result depends on the log alone, so every replica gets the same series, rejects the same samples and cuts the
 // same blocks. A publisher (one run of a node's appender) announces each series once, and then identifies it by a
 // number, its ref. The shard keeps the refs of each publisher, and ignores duplicate records by their sequence numbers.
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Logger } from '../../base/logger.ts'
-import { taggedReplica, untagged } from '../../model/senders/replica-tag.ts'
-import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { taggedReplica, untagged } from '../../../core/model/senders/replica-tag.ts'
+import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
 import type { ExemplarRing } from '../../tsdb/head/exemplars.ts'
-import { growTo } from '../../base/grow-column.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
 import { nextCapacity } from '../../tsdb/head/columns.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { deleteSamples } from '../../tsdb/head/delete.ts'
 import { SeriesLimiter } from '../../tsdb/head/series-limiter.ts'
 import type { ShardState } from '../../tsdb/head/snapshot.ts'
 import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
-import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
+import { AnnouncementReader } from '../../../../protocols/bus/announcements.ts'
 import {
   BatchColumns,
   decodeWriteBatch,
   isClockCheck,
   modulusOfRecord,
   wasSpooled,
-} from '../../../protocols/bus/write-batch.ts'
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+} from '../../../../protocols/bus/write-batch.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { boundsOf, setBackMsMax } from '../shared/record-bounds.ts'
 import type { RecentSamples } from './recent-samples.ts'
 import { decision } from '../shared/decisions.ts'
 import type { DecisionJournal } from './ingest/decision-journal.ts'
 import { SampleIngester } from './ingest/sample-ingester.ts'
-import { judgeRecord, setReplica, type PublisherRefs } from '../../pairs/record-verdicts.ts'
+import { judgeRecord, setReplica, type PublisherRefs } from '../../../ingest/ha-pairs/record-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
 import { OverLimitList, superseded } from '../shared/refusals.ts'

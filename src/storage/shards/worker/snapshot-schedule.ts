@@ -5,7 +5,7 @@
 //   settled   replaying new series alone would take at least half a snapshot and `tailUs`, and none was created for
 //             `quietMs`
 //   idle      the replay would take at least half a snapshot and `tailUs`, and no record has arrived for `quietMs`
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
 
 const pollEveryMs = 500
 /** Pause between two snapshots, in which waiting records and requests are served. */

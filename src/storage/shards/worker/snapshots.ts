@@ -1,11 +1,11 @@
 // Writes the head snapshots of a storage worker's shards, and notifies the main thread how much of each log can then be
 // trimmed. Snapshots are normally background jobs, but are written synchronously when a shard closes or its log
 // changes.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { finishSteps, stepsWhile, type Steps } from '../../base/steps.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { finishSteps, stepsWhile, type Steps } from '../../../core/base/steps.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { ChunkStore } from '../../tsdb/head/chunk-store.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { WorkerJobs } from './jobs.ts'

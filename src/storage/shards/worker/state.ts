@@ -1,14 +1,14 @@
 // The types that the parts of a storage worker share: its state, and the signature and context of request handlers.
-import type { CollectGarbage } from '../../base/query-memory/account.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
-import type { Steps } from '../../base/steps.ts'
+import type { CollectGarbage } from '../../../core/base/query-memory/account.ts'
+import type { MetricFamily } from '../../../core/base/metrics.ts'
+import type { Steps } from '../../../core/base/steps.ts'
 import type { ResponseOf, Operations, RequestOf } from '../shared/operations.ts'
 import type { WorkerSetup, WorkerStatus } from '../shared/worker-protocol.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { SharedPages } from '../../base/memory/shared-pages.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { SharedPages } from '../../../core/base/memory/shared-pages.ts'
 import type { Shard } from './shard.ts'
-import type { Random } from '../../ports/random.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Random } from '../../../core/ports/random.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { ExemplarRing } from '../../tsdb/head/exemplars.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import type { HintedRecords } from './hints/hinted-records.ts'
@@ -16,8 +16,8 @@ import type { BlockCompaction } from './block-compaction.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { HeadCuts } from './head-cuts.ts'
 import type { WorkerBlocks } from './blocks.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { MemoryAccount, ThreadMemory } from '../../base/query-memory/account.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { MemoryAccount, ThreadMemory } from '../../../core/base/query-memory/account.ts'
 import type { QueriedMetrics } from './queried-metrics.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
@@ -80,7 +80,7 @@ export type RequestContext = Readonly<{
   /**
    * A long request calls this every few milliseconds. It returns false while the time slice lasts. After that it calls
    * `freeze`, applies records, serves other requests and returns true; the request should then `yield` as soon as it
-   * can. The head may change meanwhile, so the request must read through a view (src/tsdb/head/read-view.ts).
+   * can. The head may change meanwhile, so the request must read through a view (src/storage/tsdb/head/read-view.ts).
    */
   pause: (freeze: () => void) => boolean
 }>

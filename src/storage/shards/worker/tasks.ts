@@ -9,9 +9,9 @@
 // If all levels have work, levels 0 to 3 get four, two, one and one of every eight turns, so no task starves. A task
 // whose slice ends where it cannot pause calls `serveOthers`, which runs a slice of a new request and one of a
 // lower-level task, and then returns to it.
-import type { Clock } from '../../ports/clock.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
 
 /** For each level, the total run time in ms after which a task moves on to the next level. */
 const levelMs = [32, 128, 1_000, Infinity]

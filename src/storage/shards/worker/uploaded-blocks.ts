@@ -1,10 +1,10 @@
 // Delays the compaction of blocks until another program, such as the Thanos sidecar, has uploaded them. That program
 // lists its uploads in a file. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
-import { messageOf } from '../../base/errors.ts'
-import { isShortage } from '../../base/file-errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { utf8Text } from '../../base/bytes.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { isShortage } from '../../../core/base/file-errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { utf8Text } from '../../../core/base/bytes.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 
 /**

@@ -1,7 +1,7 @@
 // The handlers of ../shared/usage-operations.ts. Both pause for records and for other requests.
-import { smallest } from '../../base/extremes.ts'
-import { isAbsent, unlessAbsent } from '../../base/file-errors.ts'
-import type { Steps } from '../../base/steps.ts'
+import { smallest } from '../../../core/base/extremes.ts'
+import { isAbsent, unlessAbsent } from '../../../core/base/file-errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
 import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { sampleBlock, type BlockSample, type SampleOptions } from '../../tsdb/sampling/block-sample.ts'

@@ -3,15 +3,15 @@
 //
 //   samples that are still in the head ─▶ a block ─┐
 //   the blocks of these shards ─────────── links ──┴─▶ ‹directory›/parts-‹worker›/ ─▶ merged ─▶ ‹directory›/‹ULID›/
-import type { Steps } from '../../base/steps.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { makeDurableDirectory, type Disk } from '../../../core/ports/disk.ts'
 import { blockNames, linkBlock } from '../../tsdb/block/directory.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { blockUlid } from '../../tsdb/block/ulid.ts'
 import { writeWholeBlock } from '../../tsdb/compact/whole-blocks.ts'
 import { byRank, isForeign, shardOf } from './block-owners.ts'
 import type { Shard } from './shard.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { outcome } from '../../tsdb/head/head.ts'
 import { readSeries } from '../../tsdb/head/read.ts'
 import type { UncutSamples } from '../shared/worker-protocol.ts'

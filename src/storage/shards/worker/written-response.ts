@@ -1,7 +1,7 @@
 // Buffers a storage worker's JSON response for the main thread. A small response is copied; a large one stays in shared
 // memory pages until it has been sent to the client.
-import { releasePages, type SharedPages } from '../../base/memory/shared-pages.ts'
-import { JsonBytes } from '../../model/json-bytes.ts'
+import { releasePages, type SharedPages } from '../../../core/base/memory/shared-pages.ts'
+import { JsonBytes } from '../../../core/model/json-bytes.ts'
 
 /** The most pages that a worker keeps for responses (16 MiB). Unused ones are freed over time. */
 export const responsePagesMax = 64

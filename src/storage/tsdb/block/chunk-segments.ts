@@ -4,11 +4,11 @@
 //   ┌ magic 0x85BD40DD <u32> │ version 1 <u8> │ 0 <3 bytes> │ chunks … ┐      chunk  ┌ length <uvarint> │ encoding <u8> │ data │ CRC <u32> ┐
 //
 // The CRC covers encoding and data. A chunk is referenced by (number of the segment from 0) × 2^32 + its offset.
-import { ByteWriter } from '../../base/bytes.ts'
-import { crc32cOfView } from '../../base/crc32c.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { SampleColumns } from '../../model/samples.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { crc32cOfView } from '../../../core/base/crc32c.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { chunkEncoding, decodeChunk, isChunkEncoding } from '../chunks/decode.ts'
 import { decodeXorWithin } from '../chunks/xor.ts'
 import { corrupt, decodeAt } from './corrupt.ts'

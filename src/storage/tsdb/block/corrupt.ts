@@ -1,4 +1,4 @@
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 
 /** The error for a damaged file, with its name and the offset of the damage. */
 export function corrupt(path: string, offset: number, why: string, cause?: unknown): PromhiveError {

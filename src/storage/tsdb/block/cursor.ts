@@ -1,6 +1,6 @@
 // Reads numbers from some bytes of a file, and checks their bounds.
 // One cursor is used again and again, so that reading a series allocates nothing.
-import { viewOf } from '../../base/byte-ranges.ts'
+import { viewOf } from '../../../core/base/byte-ranges.ts'
 import { corrupt } from './corrupt.ts'
 
 export class Cursor {

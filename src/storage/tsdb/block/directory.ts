@@ -1,9 +1,9 @@
 // The blocks in a data directory, and the leftovers of crashes. Source: prometheus tsdb/db.go (reloadBlocks,
 // openBlocks, removeBestEffortTmpDirs).
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { ifUsable, unlessAbsent } from '../../base/file-errors.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { listNumbered } from '../../ports/foreign-files.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { ifUsable, unlessAbsent } from '../../../core/base/file-errors.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { listNumbered } from '../../../core/ports/foreign-files.ts'
 import { PageCache } from './pages.ts'
 import { BlockReader } from './reader.ts'
 import { isUlid } from './ulid.ts'

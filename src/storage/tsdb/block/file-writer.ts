@@ -1,9 +1,9 @@
 // Writes a file from start to end through one buffer, and computes the CRC32C of its current section.
 // Numbers are big-endian, as in all block files.
-import { viewOf } from '../../base/byte-ranges.ts'
-import { crc32c, crc32cOfView } from '../../base/crc32c.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Disk, DiskFile } from '../../ports/disk.ts'
+import { viewOf } from '../../../core/base/byte-ranges.ts'
+import { crc32c, crc32cOfView } from '../../../core/base/crc32c.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Disk, DiskFile } from '../../../core/ports/disk.ts'
 
 /** The buffer starts smaller and grows to this size, because most blocks have small files. */
 const bufferBytes = 256 << 10

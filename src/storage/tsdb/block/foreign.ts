@@ -1,10 +1,10 @@
 // Prepares blocks for a storage that may divide the series differently: a block without a shard is read by all shards.
 // They are also renamed, because all servers name their blocks after their windows, so that storage may have or get
 // other blocks of the same names.
-import type { Steps } from '../../base/steps.ts'
-import { hashBytes } from '../../model/label-bytes.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { listNumbered } from '../../ports/foreign-files.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { hashBytes } from '../../../core/model/label-bytes.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { listNumbered } from '../../../core/ports/foreign-files.ts'
 import { blockNames, deleteBlock, linkBlock } from './directory.ts'
 import { readMeta, writeMeta } from './meta.ts'
 import { derivedUlid } from './ulid.ts'

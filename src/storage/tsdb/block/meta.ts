@@ -7,11 +7,11 @@
 // A file that another program has written again lacks the key, and is not checked.
 //
 // A dense block also has `"promhiveFormat": "dense"`, which must agree with the version of its index.
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { messageOf } from '../../base/errors.ts'
-import { count, fail, flag, integer, list, object, text, textOf, withDefault } from '../../base/shape.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { count, fail, flag, integer, list, object, text, textOf, withDefault } from '../../../core/base/shape.ts'
+import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { corrupt } from './corrupt.ts'
 import { afterAllPlaces, beforeAllPlaces, isUlid, logPlaceOf } from './ulid.ts'
 

@@ -2,8 +2,8 @@
 // the list of a label's values. All files share one limit in bytes, so memory is bounded whatever is queried.
 // Entries are dropped by the second-chance rule: one at the front of the queue that was used since it got there moves
 // to the end once more.
-import { assert } from '../../base/assert.ts'
-import type { DiskFile } from '../../ports/disk.ts'
+import { assert } from '../../../core/base/assert.ts'
+import type { DiskFile } from '../../../core/ports/disk.ts'
 import { corrupt } from './corrupt.ts'
 import type { Cursor } from './cursor.ts'
 import { ReadBuffers } from './read-buffers.ts'

@@ -4,12 +4,12 @@
 //
 // A `ref` identifies a series in the index. Reading a series fills the shared `entry` with its labels and its list of
 // chunks. A summary (summary.ts) is a few cached samples that stand in for whole chunks in queries with long windows.
-import { assert } from '../../base/assert.ts'
-import { forgetResets } from '../../model/histogram-reset.ts'
-import type { Labels } from '../../model/labels.ts'
-import { type Matcher, matchersKey } from '../../model/matcher.ts'
-import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
-import { lastWindowEnd, moveSample, nextWindowStart } from '../../model/samples.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { forgetResets } from '../../../core/model/histogram-reset.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { type Matcher, matchersKey } from '../../../core/model/matcher.ts'
+import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'
+import { lastWindowEnd, moveSample, nextWindowStart } from '../../../core/model/samples.ts'
 import type {
   SampleColumns,
   SelectHints,
@@ -18,9 +18,9 @@ import type {
   SeriesSource,
   StepWindows,
   SummaryKind,
-} from '../../model/samples.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { fewSeries, type IdList, labelIdReader, type LabelIds } from '../../model/label-ids.ts'
+} from '../../../core/model/samples.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { fewSeries, type IdList, labelIdReader, type LabelIds } from '../../../core/model/label-ids.ts'
 import { KnownPostings, noSeries, type IndexSelection } from '../index/known-postings.ts'
 import { valuesOfSeries } from '../index/label-values.ts'
 import { IndexReader, SeriesEntry } from '../index/reader.ts'

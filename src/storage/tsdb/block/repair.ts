@@ -1,9 +1,9 @@
 // Repairs blocks of Prometheus 2.1, whose meta.json says version 2 and whose index of version 2 says version 1.
 // This happens before they are opened.
 // Source: prometheus tsdb/repair.go.
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
+import { ifUsable } from '../../../core/base/file-errors.ts'
+import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { metaFile } from './meta.ts'
 
 export function needsIndexRepair(disk: Disk, block: string): boolean {

@@ -1,5 +1,5 @@
 // Reads a section of a file from start to end in large steps, without the page cache, and checks its CRC at the end.
-import { crc32c } from '../../base/crc32c.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
 import { corrupt } from './corrupt.ts'
 import { Cursor } from './cursor.ts'
 import type { PagedFile } from './pages.ts'

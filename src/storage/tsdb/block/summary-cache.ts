@@ -5,8 +5,8 @@
 //
 // A full cache takes no more. Rules read their series in a cycle, so evicting the oldest summaries would drop each
 // before its next use.
-import { growTo } from '../../base/grow-column.ts'
-import type { SampleColumns, SummaryKind } from '../../model/samples.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type { SampleColumns, SummaryKind } from '../../../core/model/samples.ts'
 import { appendSummary, summarize, summaryLength, summarySpans } from './summary.ts'
 
 /** The memory of a table's objects, without their content. */

@@ -10,8 +10,8 @@
 //
 // `resets` is the summary for functions of counters, such as `rate`, and `extremes` for minima and maxima. A change is
 // a sample whose value differs from the one before. The header counts what was omitted, for functions that count.
-import type { SampleColumns, SummaryKind } from '../../model/samples.ts'
-import { isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
+import type { SampleColumns, SummaryKind } from '../../../core/model/samples.ts'
+import { isStaleAt, staleHigh, staleLow } from '../../../core/model/staleness.ts'
 
 const headerLength = 3
 /** A series that falls more often is no counter, and is not worth the memory. */

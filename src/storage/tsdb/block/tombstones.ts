@@ -4,9 +4,9 @@
 //   ┌ magic 0x0130BA30 <u32> │ version 1 <u8> │ (series <uvarint> │ first ms <varint> │ last ms <varint>) … │ CRC <u32> ┐
 //
 // The CRC covers only the entries. ±2^63 as a time stands for no bound.
-import { ByteWriter } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { BitReader, putVarint64 } from '../chunks/bits.ts'
 import { corrupt } from './corrupt.ts'
 import { type Interval, withInterval } from './intervals.ts'

@@ -1,8 +1,8 @@
 // Names of blocks. A ULID has 48 bits for the time and 80 other bits, in 26 letters of Crockford's base 32.
 // Here the other bits are a hash of the block's sources. So nodes that cut or compact the same data give the block the
 // same name, and so does a node that repeats this after a crash.
-import { utf8Bytes } from '../../base/bytes.ts'
-import { hashBytes } from '../../model/label-bytes.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { hashBytes } from '../../../core/model/label-bytes.ts'
 
 const alphabet = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 

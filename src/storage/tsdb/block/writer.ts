@@ -1,10 +1,10 @@
 // Writes a block: ‹directory›/‹ULID›/{chunks/000001…, index, meta.json, tombstones}. It is written to
 // ‹ULID›.tmp-for-creation, and renamed when all files are durable. So a crash leaves either a whole block or a
 // directory that the next start removes.
-import { assert } from '../../base/assert.ts'
-import { finishSteps, type Steps } from '../../base/steps.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { finishSteps, type Steps } from '../../../core/base/steps.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { holdsFloats, sampleCount } from '../chunks/decode.ts'
 import { inDenseEncoding, inPrometheusEncodings } from '../chunks/dense/convert.ts'
 import { denseIndexVersion, indexVersion } from '../index/format.ts'

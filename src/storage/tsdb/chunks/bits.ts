@@ -1,6 +1,6 @@
 // Bits in byte ranges, most significant first, as all chunk encodings lay them out. Positions are bit offsets from the
 // start of the array.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 
 /**
  * Writes the low `count` (0–32) bits of `value` at `position`; the bits there must be zero. Returns the position behind

@@ -1,6 +1,6 @@
 // Numbers of the chunk encodings, and one function that decodes them all.
-import { PromhiveError } from '../../base/errors.ts'
-import type { SampleColumns } from '../../model/samples.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeDense } from './dense/decode.ts'
 import { decodeFloatHistogram } from './float-histogram.ts'
 import { decodeHistogram, histogramHeader } from './histogram.ts'

@@ -1,5 +1,5 @@
 // Encodes columns of samples as chunks, for blocks that are merged, backfilled, or cut from late samples.
-import type { SampleColumns } from '../../model/samples.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { chunkEncoding } from './decode.ts'
 import { isFloatChunk, OpenHistogramChunk } from './open-histogram.ts'
 import { encodeXor } from './xor.ts'

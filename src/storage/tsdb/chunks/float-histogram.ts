@@ -1,12 +1,12 @@
 // Float histogram chunks (encodings 3 and 6). They are like integer histogram chunks (histogram.ts), but counts and
 // buckets are floats: whole in the first sample, XOR-compressed in the later ones.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/float_histogram.go, float_histogram_st.go.
-import type { ReusedBuckets } from '../../model/bucket-pool.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { bucketCount } from '../../model/histogram-buckets.ts'
-import type { SampleColumns } from '../../model/samples.ts'
-import { isStaleAt } from '../../model/staleness.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import type { ReusedBuckets } from '../../../core/model/bucket-pool.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import { bucketCount } from '../../../core/model/histogram-buckets.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
+import { isStaleAt } from '../../../core/model/staleness.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
 import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
 import {

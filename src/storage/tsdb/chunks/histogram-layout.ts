@@ -3,9 +3,9 @@
 //
 //   ┌ zero threshold <1 or 9 bytes> │ schema <varbit int> │ positive spans │ negative spans │ custom bounds, only with schema −53 ┐
 //   spans   ┌ count <varbit uint> │ (length <varbit uint> │ offset <varbit int>) … ┐
-import { PromhiveError } from '../../base/errors.ts'
-import { customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
-import { bucketCount } from '../../model/histogram-buckets.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { customBucketsSchema, type Histogram, type Span } from '../../../core/model/histogram.ts'
+import { bucketCount } from '../../../core/model/histogram-buckets.ts'
 import type { BitReader, BitWriter } from './bits.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { putVarbitInt, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'

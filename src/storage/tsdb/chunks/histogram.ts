@@ -8,12 +8,12 @@
 //   later ones     ΔΔtime, ΔΔcount, ΔΔzero count <varbit int> │ sum <xor> │ ΔΔbuckets <varbit int>; a stale one ends after its sum
 //
 // Buckets are stored as differences between neighbours; Histogram holds absolute counts. Counts are exact up to 2^53.
-import type { ReusedBuckets } from '../../model/bucket-pool.ts'
-import { bucketCount, noBuckets } from '../../model/histogram-buckets.ts'
-import { counterReset, type CounterReset, type Histogram } from '../../model/histogram.ts'
-import type { SampleColumns } from '../../model/samples.ts'
-import { isStaleAt } from '../../model/staleness.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import type { ReusedBuckets } from '../../../core/model/bucket-pool.ts'
+import { bucketCount, noBuckets } from '../../../core/model/histogram-buckets.ts'
+import { counterReset, type CounterReset, type Histogram } from '../../../core/model/histogram.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
+import { isStaleAt } from '../../../core/model/staleness.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
 import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
 import { runBytes, widthOfBits, type PackedNumbers } from './packed-numbers.ts'

@@ -1,6 +1,6 @@
 // Joins neighbouring chunks of a series for blocks. Queries mostly read all chunks of a series in a block, and each
 // chunk costs a header, a checksum, an index entry, and a first time and value that are not compressed.
-import { SampleColumns } from '../../model/samples.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { chunkEncoding, decodeChunk } from './decode.ts'
 import { type ChunkData, samplesPerChunk } from './encode.ts'
 import { chunkSampleCount } from './xor.ts'

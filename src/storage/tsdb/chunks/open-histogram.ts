@@ -5,12 +5,12 @@
 //   sample has buckets the chunk lacks ─▶ the chunk is written anew with them (recoded), then appended
 //   chunk has buckets the sample lacks ─▶ if they are 0 so far (or gauge): the sample is widened, then appended; else a counter reset
 //   counter reset, other schema, zero threshold or bounds, gauge ⇄ counter, fresh after stale ─▶ a new chunk, its header says why
-import { assert } from '../../base/assert.ts'
-import { compact, equals } from '../../model/histogram-arithmetic.ts'
-import { bucketCount, spansAlike } from '../../model/histogram-buckets.ts'
-import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import { isStale, staleNaN } from '../../model/staleness.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { compact, equals } from '../../../core/model/histogram-arithmetic.ts'
+import { bucketCount, spansAlike } from '../../../core/model/histogram-buckets.ts'
+import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../../core/model/histogram.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import { isStale, staleNaN } from '../../../core/model/staleness.ts'
 import { decodeChunk } from './decode.ts'
 import { FloatHistogramSamples } from './float-histogram.ts'
 import { bucketIndices, emptyLayout, layoutOf, spansOf, type HistogramLayout } from './histogram-layout.ts'

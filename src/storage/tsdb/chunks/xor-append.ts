@@ -2,9 +2,9 @@
 // of them.
 //
 //   state of chunk i   counts u16 │ positions u32 (bits from the chunk's start) │ times f64 │ deltas f64 │ values u32 high, low │ windows u16 (leading << 8 | trailing)
-import { assert } from '../../base/assert.ts'
-import { lengthen } from '../../base/grow-column.ts'
-import { highAt } from '../../model/staleness.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { lengthen } from '../../../core/base/grow-column.ts'
+import { highAt } from '../../../core/model/staleness.ts'
 import { highHalf, putBits, putBits64, putUvarint64, putVarint64 } from './bits.ts'
 
 /** The most bytes that one sample takes: 4 + 64 bits for the time and 13 + 64 for the value. */

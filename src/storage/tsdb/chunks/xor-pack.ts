@@ -1,5 +1,5 @@
 // Encodes XOR chunks (encoding 1) in fewer bits, for blocks, which are written once.
-// The format is that of src/tsdb/chunks/xor.ts, so every reader of it can read the chunks.
+// The format is that of src/storage/tsdb/chunks/xor.ts, so every reader of it can read the chunks.
 // The difference is when a value begins a new window of significant bits. Appending code does not know the next values,
 // and keeps a window as long as values fit it. Here all values are known, so they are divided into runs that cost few
 // bits.
@@ -9,8 +9,8 @@
 //
 // Groups of three values are joined to runs as long as that saves bits.
 // Planning the runs of a whole chunk would save another percent, and take more time.
-import { assert } from '../../base/assert.ts'
-import { highAt, staleLow } from '../../model/staleness.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { highAt, staleLow } from '../../../core/model/staleness.ts'
 import { highHalf, putBits, putBits64, putUvarint64, putVarint64 } from './bits.ts'
 import { chunkTimeMax, trailingZeros, xorSampleBytesMax } from './xor-append.ts'
 

@@ -1,10 +1,10 @@
 // XOR-compressed floats outside of XOR chunks: the sums of histograms, and all numbers of float histograms.
 // The bits are the same as in XOR chunks.
-import { staleHigh, staleLow } from '../../model/staleness.ts'
+import { staleHigh, staleLow } from '../../../core/model/staleness.ts'
 import type { BitReader, BitWriter } from './bits.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { putWindow, trailingZeros } from './xor-append.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 
 const noWindow = 0xff
 const packedBytes = 10

@@ -5,9 +5,9 @@
 //
 //   ΔΔt   0  none     10 + 14 bits     110 + 17     1110 + 20     1111 + 64
 //   xor   0  same value     10 + bits within the window before     11 + leading zeros <5> + bit count <6> (0 = 64) + bits
-import { assert } from '../../base/assert.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { SampleColumns } from '../../model/samples.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { appendXor, chunkTimeMax, XorStates, xorSampleBytesMax } from './xor-append.ts'
 import { appendXorRun } from './xor-run.ts'
 

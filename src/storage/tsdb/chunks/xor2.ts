@@ -6,9 +6,9 @@
 //
 //   sample   0 as before   10 ΔΔt = 0, changed value   110 ΔΔt <13>, value   1110 ΔΔt <20>, value   11110 ΔΔt <64>, value   11111 ΔΔt = 0, stale
 //   value    0 as before   10 window as before   110 new window   111 stale          changed value   0 window as before   1 new window
-import { PromhiveError } from '../../base/errors.ts'
-import type { SampleColumns } from '../../model/samples.ts'
-import { isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
+import { isStaleAt, staleHigh, staleLow } from '../../../core/model/staleness.ts'
 import { BitReader, BitWriter, highHalf } from './bits.ts'
 import { StartTimes, StartTimesWriter } from './start-times.ts'
 import { chunkTimeMax, putWindow, trailingZeros } from './xor-append.ts'

@@ -1,7 +1,7 @@
 // Rewrites one block as a dense one. Unlike a merge, this keeps all by which the storage knows the block: its sources,
 // which tell what is uploaded, its hints, its key, and its precedence over overlapping blocks.
-import type { Steps } from '../../base/steps.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'
 import { hintsWithKey } from '../block/key.ts'
 import type { BlockCompaction, BlockMeta } from '../block/meta.ts'

@@ -1,10 +1,10 @@
 // Merges several blocks into one, series by series. Memory holds one series, and a few numbers for each series and
 // symbol.
-import { appendAll } from '../../base/append-all.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import { compareLabels, type Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { compareLabels, type Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { Interval } from '../block/intervals.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'
 import { damagedFileOf, decodeAt } from '../block/corrupt.ts'

@@ -1,9 +1,9 @@
 // Estimates the space that dense blocks take in Prometheus' format. A fixed factor would not do: noisy gauges hardly
 // grow, but constants grow more than tenfold. So some chunks are converted.
-import { PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import { freeBytesOf, lackingBytes, type DiskWork } from '../../ports/disk-reserve.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { freeBytesOf, lackingBytes, type DiskWork } from '../../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { decodeAt } from '../block/corrupt.ts'
 import { isDense } from '../block/meta.ts'
 import type { BlockReader } from '../block/reader.ts'

@@ -1,6 +1,6 @@
 // Plans which blocks are compacted next, and which are deleted. Takes descriptions of blocks and returns names.
 // Source: prometheus tsdb/compact.go, tsdb/db.go.
-import { largest, smallest } from '../../base/extremes.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
 import { type BlockMeta, blockHints, isOfStaleSeries } from '../block/meta.ts'
 
 /** Lengths of blocks: the shortest, then each three times as long as the previous one, up to the longest allowed. */

@@ -2,10 +2,10 @@
 //
 // A dense block is read back and compared with these series before it gets its name. It must not be later: a start
 // removes the parents of each block that it finds, and could not tell whether a crash had interrupted the comparison.
-import { PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import { labelsEqual, printLabels, type Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { labelsEqual, printLabels, type Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import type { BlockFormat, BlockMeta } from '../block/meta.ts'
 import { PageCache } from '../block/pages.ts'
 import { BlockReader } from '../block/reader.ts'

@@ -1,9 +1,9 @@
 // Writes extra copies of the data, with one block a window, for Thanos and other programs that reject overlapping
 // blocks. (Each shard cuts its own blocks.) The storage never reads these copies, so it loses nothing if a copy is
 // damaged or removed.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { blockNames, deleteBlock, sweepUnfinished } from '../block/directory.ts'
 import { byPrecedence, newCompaction, type BlockMeta } from '../block/meta.ts'
 import { PageCache } from '../block/pages.ts'

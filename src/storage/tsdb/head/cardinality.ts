@@ -1,7 +1,7 @@
 // Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to
 // show ten, so names are made only for the entries that are shown.
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
 import type { Head } from './head.ts'
 import { selectSeries } from './select.ts'
 

@@ -13,11 +13,11 @@
 // Of a segment's `used` bytes, `saved` are durable. A segment is spilled if it has left memory for an unsynced `.tmp`
 // file, and lost if its file is damaged. Head snapshots refer to the files, so a file outlives its segment until
 // neither of the two newest snapshots names it.
-import { PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import { syncDirectorySteps, type Disk } from '../../ports/disk.ts'
-import { firstCapacity, growTo } from '../../base/grow-column.ts'
-import type { SampleColumns } from '../../model/samples.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { syncDirectorySteps, type Disk } from '../../../core/ports/disk.ts'
+import { firstCapacity, growTo } from '../../../core/base/grow-column.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { isDamage } from '../block/corrupt.ts'
 import { chunkEncoding, decodeChunk } from '../chunks/decode.ts'
 import { lookAheadBytes } from '../chunks/xor.ts'

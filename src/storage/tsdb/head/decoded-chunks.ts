@@ -5,7 +5,7 @@
 //
 //   slot = number of the chunk % slots    page of 256 slots, made when one of them is used: bits u32 × 240 for each
 //                                         slot
-import { SampleColumns } from '../../model/samples.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeXorWithin, type XorPlace } from '../chunks/xor.ts'
 
 const slotsPerPage = 256

@@ -1,7 +1,7 @@
 // Deletes samples from the head by rewriting the others, so that queries need not filter.
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import type { Head } from './head.ts'
 import { readInOrder } from './read.ts'
 import { selectSeries } from './select.ts'

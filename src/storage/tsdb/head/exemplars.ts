@@ -1,6 +1,6 @@
 // The newest exemplars of a storage worker, in a ring. When it is full, the oldest exemplar is dropped, whatever its
 // series.
-import { compareLabels, hasRepeatedName, labelsEqual, type Labels } from '../../model/labels.ts'
+import { compareLabels, hasRepeatedName, labelsEqual, type Labels } from '../../../core/model/labels.ts'
 
 export type Exemplar = Readonly<{ labels: Labels; value: number; timeMs: number }>
 type Entry = Readonly<{ series: number; exemplar: Exemplar }>

@@ -1,12 +1,12 @@
 // The series of a head without their samples: numbers them, keeps their labels as ids of pairs, and finds them by
 // labels or posting lists. head.ts extends it instead of holding it, so that hot loops reach all columns of a series
 // through one object.
-import { viewOf } from '../../base/byte-ranges.ts'
-import type { ByteWriter } from '../../base/bytes.ts'
-import { firstCapacity, lengthen } from '../../base/grow-column.ts'
-import { hashRange, labelEnd } from '../../model/label-bytes.ts'
-import type { JsonBytes } from '../../model/json-bytes.ts'
-import { trimmed, type Labels } from '../../model/labels.ts'
+import { viewOf } from '../../../core/base/byte-ranges.ts'
+import type { ByteWriter } from '../../../core/base/bytes.ts'
+import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
+import { hashRange, labelEnd } from '../../../core/model/label-bytes.ts'
+import type { JsonBytes } from '../../../core/model/json-bytes.ts'
+import { trimmed, type Labels } from '../../../core/model/labels.ts'
 import { nextCapacity } from './columns.ts'
 import { KnownLabels } from './known-labels.ts'
 import { LabelLists } from './label-lists.ts'

@@ -9,16 +9,16 @@
 // A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are in
 // open-histograms.ts. The head knows neither logs nor threads: shards apply batches in the order of the log, and the
 // result depends only on the batches.
-import { assert } from '../../base/assert.ts'
-import { firstCapacity, lengthen } from '../../base/grow-column.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import type { SampleColumns } from '../../model/samples.ts'
-import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
+import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../../core/model/staleness.ts'
 import { chunkEncoding } from '../chunks/decode.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
 import { chunkWindowMs, type ChunkStore } from './chunk-store.ts'
-import { PairRows } from '../../pairs/series-state.ts'
+import { PairRows } from '../../../ingest/ha-pairs/series-state.ts'
 import { HeadIndex } from './head-index.ts'
 import { OpenFloats, type RefSamples } from './open-floats.ts'
 import type { HistogramSlot } from './histogram-slot.ts'

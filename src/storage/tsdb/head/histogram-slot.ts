@@ -5,9 +5,9 @@
 //
 // The size of a slot follows from the newest sample alone, and a chunk is closed when it outgrows its slot. So a series
 // takes the same memory at any age and on every replica, and the series limits can charge it.
-import { copyRange } from '../../base/byte-ranges.ts'
-import { counterReset, type Histogram } from '../../model/histogram.ts'
-import { isStale } from '../../model/staleness.ts'
+import { copyRange } from '../../../core/base/byte-ranges.ts'
+import { counterReset, type Histogram } from '../../../core/model/histogram.ts'
+import { isStale } from '../../../core/model/staleness.ts'
 import { FloatHistogramSamples } from '../chunks/float-histogram.ts'
 import { hasPackedLayout, packLayout, unpackLayout } from '../chunks/histogram-layout.ts'
 import { atBuckets, atCount, atZeroCount, HistogramSamples } from '../chunks/histogram.ts'

@@ -1,7 +1,7 @@
 // The label sets of series that queries have returned. A later query gets the same objects, which saves making them,
-// and finds what was made from them (src/model/label-texts.ts).
-import { labelTexts } from '../../model/label-texts.ts'
-import type { Labels } from '../../model/labels.ts'
+// and finds what was made from them (src/core/model/label-texts.ts).
+import { labelTexts } from '../../../core/model/label-texts.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 
 /** The part of Head that is used here. */
 type Series = Readonly<{ seriesRemoved: number; labels(series: number): Labels }>

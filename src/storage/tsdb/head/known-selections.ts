@@ -1,9 +1,9 @@
 // The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer
 // stays the same until a series of the selected metric is added, or any series is removed.
-import { newSelectionId } from '../../model/label-ids.ts'
-import { labelsKey, metricNameLabel, type Labels } from '../../model/labels.ts'
-import { matchersKey } from '../../model/matcher.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import { newSelectionId } from '../../../core/model/label-ids.ts'
+import { labelsKey, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
+import { matchersKey } from '../../../core/model/matcher.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { byCreation } from './creation-order.ts'
 import type { Head } from './head.ts'
 import { selectSeries } from './select.ts'

@@ -1,8 +1,8 @@
 // The label set of every series as a list of pair ids, in order of their names.
 //
 //   pages   Uint32Array: [count, pair id…] per series, none across two pages        at   Uint32Array[series]: page << 16 | entry
-import { assert } from '../../base/assert.ts'
-import { firstCapacity, lengthen } from '../../base/grow-column.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
 
 const pageBits = 16
 /**

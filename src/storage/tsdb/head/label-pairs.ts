@@ -7,15 +7,15 @@
 //   names    one entry per label name, with the ids of its pairs
 //
 // Pairs that no series has any more are removed, so that changing values (pods, versions) do not accumulate.
-import { threadCaches } from '../../base/memory/thread-caches.ts'
-import { assert } from '../../base/assert.ts'
-import { commonPrefix, copyRange, viewOf } from '../../base/byte-ranges.ts'
-import { ByteReader, ByteWriter, utf8Text } from '../../base/bytes.ts'
-import type { JsonBytes } from '../../model/json-bytes.ts'
-import { firstCapacity, lengthen } from '../../base/grow-column.ts'
-import { freeColumn } from '../../base/short-lived-columns.ts'
-import { compareText } from '../../model/labels.ts'
-import { hashBytes } from '../../model/label-bytes.ts'
+import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { commonPrefix, copyRange, viewOf } from '../../../core/base/byte-ranges.ts'
+import { ByteReader, ByteWriter, utf8Text } from '../../../core/base/bytes.ts'
+import type { JsonBytes } from '../../../core/model/json-bytes.ts'
+import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
+import { freeColumn } from '../../../core/base/short-lived-columns.ts'
+import { compareText } from '../../../core/model/labels.ts'
+import { hashBytes } from '../../../core/model/label-bytes.ts'
 
 /** The arena is compacted only if it has at least this many unused bytes. */
 const deadBytesMin = 1 << 16

@@ -1,10 +1,10 @@
 // The late samples that are not in a chunk yet (out-of-order.ts): a linked list for each series, newest first, in
 // columns that all series share. A backlog gives all series of a sender a few such samples, and columns of their own
 // would take a kilobyte for each.
-import { growTo } from '../../base/grow-column.ts'
-import { unpooled } from '../../model/bucket-pool.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import { unpooled } from '../../../core/model/bucket-pool.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 
 /** A float as bits, so that the staleness marker survives, or a histogram. */
 export type LateValue = Readonly<{ high: number; low: number; histogram: Histogram | null }>

@@ -1,6 +1,6 @@
 // Answers questions about labels: names, values, and series.
-import type { CompiledMatcher } from '../../model/matching.ts'
-import type { JsonBytes } from '../../model/json-bytes.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
+import type { JsonBytes } from '../../../core/model/json-bytes.ts'
 import type { Head } from './head.ts'
 import { knownLabelsMax } from './known-labels.ts'
 import { knownSelections } from './known-selections.ts'

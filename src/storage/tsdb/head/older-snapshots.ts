@@ -4,10 +4,10 @@
 // In version 2, the sections are not packed. Version 1 has magic, version, then sections, the one of meta first, with
 // their bytes behind
 // `length u32 │ zeroes to a multiple of 8`; its open chunks have no gaps between them, and its checksum is CRC-32C.
-import { ByteReader, ByteWriter } from '../../base/bytes.ts'
-import { crc32 } from '../../base/crc32.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { ByteReader, ByteWriter } from '../../../core/base/bytes.ts'
+import { crc32 } from '../../../core/base/crc32.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { HistogramSlot, slotBytesFor } from './histogram-slot.ts'
 import type { LimiterState } from './series-limiter.ts'
 import {

@@ -1,9 +1,9 @@
 // The open float chunk of each series: its bits, in an arena with ranges of growing size, and the state that the next
 // sample needs.
-import { assert } from '../../base/assert.ts'
-import { lengthen } from '../../base/grow-column.ts'
-import { highAt } from '../../model/staleness.ts'
-import type { SampleColumns } from '../../model/samples.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { lengthen } from '../../../core/base/grow-column.ts'
+import { highAt } from '../../../core/model/staleness.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeXor, lookAheadBytes } from '../chunks/xor.ts'
 import { appendXor, chunkTimeMax, XorStates, xorSampleBytesMax } from '../chunks/xor-append.ts'
 import { appendXorRun } from '../chunks/xor-run.ts'

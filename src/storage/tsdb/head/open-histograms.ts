@@ -1,6 +1,6 @@
 // The open chunks of the head's native histograms, each in a slot (histogram-slot.ts), and when they are closed.
-import { growTo } from '../../base/grow-column.ts'
-import type { Histogram } from '../../model/histogram.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
 import { isFloatChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { nextCapacity } from './columns.ts'
 import { HistogramSlot, slotBytesFor } from './histogram-slot.ts'

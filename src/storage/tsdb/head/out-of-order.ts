@@ -6,9 +6,9 @@
 // Chunks of one series may overlap each other and the chunks of samples in order, so readers sort.
 // If two samples have the same time, the first one to arrive counts, whenever chunks are closed.
 // Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
-import type { Histogram } from '../../model/histogram.ts'
-import { forgetResets } from '../../model/histogram-reset.ts'
-import { SampleColumns } from '../../model/samples.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import { forgetResets } from '../../../core/model/histogram-reset.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import { copySample, encodeChunks } from '../chunks/encode.ts'
 import { chunkSpanMsMax, type ChunkStore } from './chunk-store.ts'

@@ -2,7 +2,7 @@
 // a short list in an arena of ranges whose sizes are powers of two, and a long list in a typed array of its own.
 //
 //   lengths  Uint32Array[pairs]      places  Uint32Array[pairs]   length 1: the series; ≤ longest: arena address; else index into `long`
-import { firstCapacity, growTo, lengthen } from '../../base/grow-column.ts'
+import { firstCapacity, growTo, lengthen } from '../../../core/base/grow-column.ts'
 import { nextCapacity } from './columns.ts'
 import type { LabelLists } from './label-lists.ts'
 

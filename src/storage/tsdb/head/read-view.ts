@@ -9,13 +9,13 @@
 // itself paused at that time starts over (../query/pausing-selection.ts).
 //
 // A view is frozen at the first pause, when it takes that copy. The newest time that it shows of a series is its cap.
-import { assert } from '../../base/assert.ts'
-import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
-import { freeColumn } from '../../base/short-lived-columns.ts'
-import type { Labels } from '../../model/labels.ts'
-import type { SampleColumns, SeriesSet } from '../../model/samples.ts'
-import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
-import { LabelSets } from '../../model/label-sets.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { peakReserver, type ReservePeak } from '../../../core/base/query-memory/peak.ts'
+import { freeColumn } from '../../../core/base/short-lived-columns.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import type { SampleColumns, SeriesSet } from '../../../core/model/samples.ts'
+import { IdList, LabelIds, type PartSet } from '../../../core/model/label-ids.ts'
+import { LabelSets } from '../../../core/model/label-sets.ts'
 import type { SeriesCaps } from './series-caps.ts'
 
 /** All open views of a head. */

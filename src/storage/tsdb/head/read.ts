@@ -3,7 +3,7 @@
 // `head.xor` has the open float chunks. By series, `counts` has the number of their samples, and `times` and `values`
 // the newest sample. Full chunks form a linked list from `newestChunk`, where a link is an entry of the chunk store +
 // 1, and 0 is the end. Late samples (`outOfOrder`) and start times (`starts`) are stored apart.
-import type { SampleColumns } from '../../model/samples.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import type { Head } from './head.ts'
 

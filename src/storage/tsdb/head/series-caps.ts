@@ -1,7 +1,7 @@
 // The newest time that one query may see, for the series that have hidden samples. Every query builds these anew, and a
 // large scrape or a slow disk affects most series, so a Map would be too slow and too large. The series of a target
 // mostly have adjacent numbers. So the times are kept in pages, which take at most 8 bytes for each series of the head.
-import { lengthen } from '../../base/grow-column.ts'
+import { lengthen } from '../../../core/base/grow-column.ts'
 
 const pageBits = 6
 const pageLength = 1 << pageBits

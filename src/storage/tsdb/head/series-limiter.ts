@@ -13,12 +13,19 @@
 // Unused series no longer count, but are still in the head, because each replica removes them in its own time. A cause
 // is the limit that has refused a series. In the head, `holders` counts the refs to each series, and a pair is the id
 // of a label's name and value.
-import { growTo } from '../../base/grow-column.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { decodeLabels, labelEnd } from '../../model/label-bytes.ts'
-import type { Labels } from '../../model/labels.ts'
-import { byMemory, byTotal, CauseTable, forgottenCause, shardShare, sourceOf } from '../../model/series-limits.ts'
-import type { Accounting, LimitCause, ShardLimits } from '../../model/series-limits.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import { decodeLabels, labelEnd } from '../../../core/model/label-bytes.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import {
+  byMemory,
+  byTotal,
+  CauseTable,
+  forgottenCause,
+  shardShare,
+  sourceOf,
+} from '../../../core/model/series-limits.ts'
+import type { Accounting, LimitCause, ShardLimits } from '../../../core/model/series-limits.ts'
 import { nextCapacity } from './columns.ts'
 import type { Head } from './head.ts'
 import { MemoryAccount, type MemoryState } from './memory-account.ts'

@@ -1,6 +1,6 @@
 // Finds a series by the hash of its labels, with open addressing: a slot has a series + 1, or 0, and collisions use the
 // next free slot.
-import { firstCapacity } from '../../base/grow-column.ts'
+import { firstCapacity } from '../../../core/base/grow-column.ts'
 import type { LabelLists } from './label-lists.ts'
 
 type SeriesColumns = Readonly<{ hashes: Uint32Array; labelLists: LabelLists; shards: ArrayLike<number> }>

@@ -7,10 +7,10 @@
 //
 // Series that have ended cease to count earlier when they are retired: written to blocks of their own, to make room or
 // on request. No series that counts is ever removed from the head, so all counts follow from the log alone.
-import type { Histogram } from '../../model/histogram.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { Accounting } from '../../model/series-limits.ts'
-import { isStale, isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { Accounting } from '../../../core/model/series-limits.ts'
+import { isStale, isStaleAt, staleHigh, staleLow } from '../../../core/model/staleness.ts'
 import type { Head } from './head.ts'
 import { slotBytesFor } from './histogram-slot.ts'
 import { readInOrder } from './read.ts'

@@ -1,9 +1,9 @@
 // Copies the series of a shard for a snapshot, in small functions that handle one series each.
 // V8 would compile a long function with several loops once for each of its loops, and completely every time, which
 // would be most of the cost of a snapshot in the first minutes of a process.
-import { ByteWriter } from '../../base/bytes.ts'
-import { growTo } from '../../base/grow-column.ts'
-import { freeColumn, type ShortLivedColumns } from '../../base/short-lived-columns.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import { freeColumn, type ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
 import type { ByteArena } from './columns.ts'
 import type { ChunkStore } from './chunk-store.ts'
 import type { Head } from './head.ts'

@@ -4,8 +4,8 @@
 //   piece   length u32 │ length when unpacked u32 │ bytes, packed with Zstandard unless both lengths are equal
 // tidy: node: Zstandard is a computation of Node's
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import { PromhiveError } from '../../base/errors.ts'
-import { freeColumn, type ShortLivedColumns } from '../../base/short-lived-columns.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { freeColumn, type ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
 
 /** Packing a piece takes about a millisecond. */
 const pieceBytes = 256 << 10

@@ -1,7 +1,7 @@
 // Checks a snapshot (snapshot.ts), and restores its series in a head.
-import { ByteReader } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { freeColumn } from '../../base/short-lived-columns.ts'
+import { ByteReader } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { freeColumn } from '../../../core/base/short-lived-columns.ts'
 import { arenaBytesMax } from './columns.ts'
 import type { Head } from './head.ts'
 import { HistogramSlot } from './histogram-slot.ts'

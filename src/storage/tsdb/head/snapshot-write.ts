@@ -6,9 +6,9 @@
 //                open XOR chunks: the bits up to the copied position do not change, and their memory is not used again
 //                meanwhile
 //                open histogram chunks: encoded now, or before their next sample
-import { ByteWriter } from '../../base/bytes.ts'
-import { ShortLivedColumns } from '../../base/short-lived-columns.ts'
-import type { Steps } from '../../base/steps.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
+import type { Steps } from '../../../core/base/steps.ts'
 import type { Head } from './head.ts'
 import type { HistogramSlot } from './histogram-slot.ts'
 import {

@@ -16,10 +16,10 @@
 //   meta      msgpack: shard, applied, times, publishers' ids and sequences, segments, open histograms, exemplars
 //
 // older-snapshots.ts converts the versions that are no longer written.
-import { msgpackCodec } from '../../../protocols/msgpack.ts'
-import type { ByteReader } from '../../base/bytes.ts'
+import { msgpackCodec } from '../../../../protocols/msgpack.ts'
+import type { ByteReader } from '../../../core/base/bytes.ts'
 import type { Exemplar } from './exemplars.ts'
-import type { SavedPairRows } from '../../pairs/series-state.ts'
+import type { SavedPairRows } from '../../../ingest/ha-pairs/series-state.ts'
 import type { LateState } from './out-of-order.ts'
 import type { LimiterState } from './series-limiter.ts'
 import type { StartState } from './start-runs.ts'
@@ -42,7 +42,10 @@ export type PublisherState = Readonly<{
 export type ShardState = Readonly<{
   shard: number
   applied: number
-  /** Offset where the log begins, and since when samples of which age have arrived (src/storage/worker/arrivals.ts). */
+  /**
+   * Offset where the log begins, and since when samples of which age have arrived
+   * (src/storage/shards/worker/arrivals.ts).
+   */
   log: number
   arrivals: Readonly<{ from: number; offsets: readonly number[]; oldestMs: readonly number[] }>
   /** Samples before this time may be missing. Undefined: none are missing. */

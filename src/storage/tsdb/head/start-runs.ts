@@ -3,8 +3,8 @@
 // of the head have no start times; chunks of blocks have.
 //
 //   newest run    starts[series], from the sample at since[series] on      earlier runs    from, start, from, start, …  ascending; few series have any
-import { growTo } from '../../base/grow-column.ts'
-import type { SampleColumns } from '../../model/samples.ts'
+import { growTo } from '../../../core/base/grow-column.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import { nextCapacity } from './columns.ts'
 
 /** The start times in a snapshot. `series` are numbers within the shard. */

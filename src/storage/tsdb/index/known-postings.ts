@@ -3,10 +3,10 @@
 // small entry, or none if the cached lists of short-postings.ts rule it out.
 //
 // `selections.keep` stores a value in a Map within the thread's budget for caches, and returns the value.
-import { threadCaches } from '../../base/memory/thread-caches.ts'
-import { newSelectionId } from '../../model/label-ids.ts'
-import { matchersKey } from '../../model/matcher.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
+import { newSelectionId } from '../../../core/model/label-ids.ts'
+import { matchersKey } from '../../../core/model/matcher.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { IndexReader } from './reader.ts'
 import { selectPostings } from './select.ts'
 import { selectByShortLists } from './short-postings.ts'

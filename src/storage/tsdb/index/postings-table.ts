@@ -3,8 +3,8 @@
 // listed recently. Tables of version 1 are not sorted, and are kept in memory as a whole.
 //
 // An entry has the number of its keys (always 2), the name, the value, and the offset of the posting list.
-import { utf8Bytes } from '../../base/bytes.ts'
-import { threadCaches } from '../../base/memory/thread-caches.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
 import { compareBytes, Cursor } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
 import type { PagedFile } from '../block/pages.ts'

@@ -4,8 +4,8 @@
 // A symbol is a label name or value, which the index stores once. A posting list has the references of all series with
 // one label pair, and is identified by its file offset. A series' reference is the offset of its entry, divided by
 // `seriesAlign` from version 2 on.
-import { crc32cOfView } from '../../base/crc32c.ts'
-import type { Labels } from '../../model/labels.ts'
+import { crc32cOfView } from '../../../core/base/crc32c.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { corrupt } from '../block/corrupt.ts'
 import { Cursor } from '../block/cursor.ts'
 import type { PagedFile } from '../block/pages.ts'
@@ -18,7 +18,7 @@ import {
   tocBytes,
   type Toc,
 } from './format.ts'
-import type { IdList, LabelIds } from '../../model/label-ids.ts'
+import type { IdList, LabelIds } from '../../../core/model/label-ids.ts'
 import { PostingsTable } from './postings-table.ts'
 import { Symbols } from './symbols.ts'
 

@@ -3,7 +3,7 @@
 //
 // A posting list is identified by its offset in the index file. A matcher has `setMatches` if it names a finite set of
 // values, and `isEmptyMatch` if a series without the label passes it.
-import type { CompiledMatcher } from '../../model/matching.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { intersect } from '../head/postings.ts'
 import { type IndexReader, SeriesEntry } from './reader.ts'
 

@@ -1,9 +1,9 @@
 // Caches the short posting lists of the label pairs that selectors name. Each shard has its own blocks, so a selector
 // for one series finds nothing in most blocks, although they have each of its pairs. The selectors of a dashboard
 // combine the same few pairs, so with these lists, even a new selector can skip such a block without reading its index.
-import { threadCaches } from '../../base/memory/thread-caches.ts'
-import { keyPart } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
+import { keyPart } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
 import { intersect } from '../head/postings.ts'
 import type { IndexReader } from './reader.ts'
 

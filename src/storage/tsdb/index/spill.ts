@@ -1,7 +1,7 @@
 // Temporary storage of the index writer: in memory for a small index, and in a file for the rest of a large one.
-import { assert } from '../../base/assert.ts'
-import { ByteWriter } from '../../base/bytes.ts'
-import type { Disk, DiskFile } from '../../ports/disk.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import type { Disk, DiskFile } from '../../../core/ports/disk.ts'
 
 const pageBytes = 16 << 10
 

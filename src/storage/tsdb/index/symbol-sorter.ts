@@ -4,9 +4,9 @@
 //   idOf ─▶ Map of recent symbols ─(full)─▶ sorted run in the spill ─┐
 //                                           …                        ├─ sort ─▶ one list without duplicates, and the rank of each id
 //                                           sorted run ──────────────┘
-import { ByteReader, type ByteWriter } from '../../base/bytes.ts'
-import type { Steps } from '../../base/steps.ts'
-import { compareText } from '../../model/labels.ts'
+import { ByteReader, type ByteWriter } from '../../../core/base/bytes.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { compareText } from '../../../core/model/labels.ts'
 import { compareBytes } from '../block/cursor.ts'
 import { SpilledList, type Spill } from './spill.ts'
 

@@ -5,13 +5,13 @@
 //
 //   add ──▶ spill: labels <uvarint> │ symbol ids <uvarint> … │ length <uvarint> │ chunk list as in the index
 //   finish ─▶ symbols sorted ─▶ series ─▶ postings, as many label names at a time as a budget of entries allows ─▶ tables
-import { assert } from '../../base/assert.ts'
-import { ByteReader, ByteWriter } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../base/steps.ts'
-import { compareLabels, printLabels, type Labels } from '../../model/labels.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { assert } from '../../../core/base/assert.ts'
+import { ByteReader, ByteWriter } from '../../../core/base/bytes.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { compareLabels, printLabels, type Labels } from '../../../core/model/labels.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { FileWriter } from '../block/file-writer.ts'
 import { indexMagic, indexVersion, seriesAlign, tocBytes } from './format.ts'
 import { Spill, SpilledList } from './spill.ts'

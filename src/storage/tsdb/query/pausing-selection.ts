@@ -4,9 +4,9 @@
 // the head reads its posting lists after the last pause. But a removal closes blocks, and frees the numbers of series
 // and label pairs for others. The selection is then aborted as soon as the pause ends, before it can read or cache
 // anything, and starts over.
-import type { PartSet } from '../../model/label-ids.ts'
-import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
-import type { SelectQuery } from '../../model/samples.ts'
+import type { PartSet } from '../../../core/model/label-ids.ts'
+import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'
+import type { SelectQuery } from '../../../core/model/samples.ts'
 import type { ReadView } from '../head/read-view.ts'
 
 /** A match of a pattern costs as much as this many reads of samples. */

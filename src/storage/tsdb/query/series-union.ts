@@ -6,11 +6,11 @@
 //
 // A set is the selection from one block or head. Sets with the same `selectionId` have the same series in the same
 // order. `reservePeak` reserves query memory up to the given total, and throws if there is not enough.
-import { firstCapacity, growTo } from '../../base/grow-column.ts'
-import type { ReservePeak } from '../../base/query-memory/peak.ts'
-import { threadCaches } from '../../base/memory/thread-caches.ts'
-import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
-import { LabelSets } from '../../model/label-sets.ts'
+import { firstCapacity, growTo } from '../../../core/base/grow-column.ts'
+import type { ReservePeak } from '../../../core/base/query-memory/peak.ts'
+import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
+import { IdList, LabelIds, type PartSet } from '../../../core/model/label-ids.ts'
+import { LabelSets } from '../../../core/model/label-sets.ts'
 
 /**
  * An entry is one occurrence of a series in one set. Entries are numbered through all sets in order: [a, b] and [b, c]

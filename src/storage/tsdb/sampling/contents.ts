@@ -1,8 +1,8 @@
 // Estimates what many blocks contain, with the same amount of work for a day and for years: it draws some blocks, then
 // some series of each, and encodes some hours of a few of these. The same blocks always give the same estimate.
-import { seededRng } from '../../base/rng.ts'
-import { compareText } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { seededRng } from '../../../core/base/rng.ts'
+import { compareText } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
 import { isDense, type BlockMeta } from '../block/meta.ts'
 import type { BlockSample, SampleOptions } from './block-sample.ts'
 import { drawBySize, sumOfBytes } from './draw.ts'

@@ -1,5 +1,5 @@
 // Draws a sample in which large items are more likely than small ones.
-import type { Rng } from '../../base/rng.ts'
+import type { Rng } from '../../../core/base/rng.ts'
 
 /**
  * Divides the items' total size into `count` equal parts, and draws one byte from each. So every part of the list is

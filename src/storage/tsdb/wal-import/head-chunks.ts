@@ -3,9 +3,9 @@
 //
 //   ┌ magic 0x0130BC91 <u32> │ version 1 <u8> │ 0 <3 bytes> │ chunks … │ zeros ┐
 //   chunk  ┌ series <u64> │ first ms <i64> │ last ms <i64> │ encoding, 128 = out of order <u8> │ length <uvarint> │ data │ CRC of all that <u32> ┐
-import { crc32c } from '../../base/crc32c.ts'
-import type { PromhiveError } from '../../base/errors.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import type { PromhiveError } from '../../../core/base/errors.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { corrupt } from '../block/corrupt.ts'
 import { Cursor } from '../block/cursor.ts'
 import { segmentPaths } from './log.ts'

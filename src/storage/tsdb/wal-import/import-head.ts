@@ -5,12 +5,12 @@
 //   pass 1   wal: series, deletions, metadata      ─▶ labels by reference
 //   pass 2   chunks_head, then wal                 ─▶ samples, per series in time order
 //   pass 3   late chunks of chunks_head, then wbl  ─▶ samples that arrived late, however old they are, because no block has them yet
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Histogram } from '../../model/histogram.ts'
-import { labelsKey, type Labels } from '../../model/labels.ts'
-import type { Metadata } from '../../model/metadata.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Histogram } from '../../../core/model/histogram.ts'
+import { labelsKey, type Labels } from '../../../core/model/labels.ts'
+import type { Metadata } from '../../../core/model/metadata.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { corrupt } from '../block/corrupt.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import { type Interval, overlapsAny, withInterval } from '../block/intervals.ts'

@@ -5,11 +5,11 @@
 //   fragment  ┌ type <3 bits>, 8 snappy, 16 zstd <u8> │ length <u16 BE> │ CRC32C <u32 BE> │ data ┐   types: 1 whole, 2 first, 3 middle, 4 last
 //
 // A record is compressed as a whole, and is always within one segment.
-import { crc32c } from '../../base/crc32c.ts'
-import { messageOf, type PromhiveError } from '../../base/errors.ts'
-import { largest } from '../../base/extremes.ts'
-import { limits } from '../../base/limits.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { messageOf, type PromhiveError } from '../../../core/base/errors.ts'
+import { largest } from '../../../core/base/extremes.ts'
+import { limits } from '../../../core/base/limits.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { corrupt } from '../block/corrupt.ts'
 
 const pageBytes = 32 << 10

@@ -6,11 +6,11 @@
 // Types 2, 4 and 7–10 begin with a series and a time, to which all entries are relative. Types 11–13 have only varints,
 // a series that is relative to the previous entry, and a start time for each entry: marker 0 none, 1 the same as
 // before, 2 relative to the first.
-import { ByteReader } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../model/histogram.ts'
-import { labelsFrom, type Labels } from '../../model/labels.ts'
-import { metricTypes, type Metadata } from '../../model/metadata.ts'
+import { ByteReader } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../../core/model/histogram.ts'
+import { labelsFrom, type Labels } from '../../../core/model/labels.ts'
+import { metricTypes, type Metadata } from '../../../core/model/metadata.ts'
 import { BitReader } from '../chunks/bits.ts'
 import { withKnownSchema } from '../chunks/histogram-layout.ts'
 

@@ -1,10 +1,10 @@
 // Finds the blocks of a Prometheus that are complete for their time.
 // Samples of the head up to the end of the newest such block are in blocks.
-import { labelsEqual, type Labels } from '../../model/labels.ts'
-import { equals } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
+import { equals } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
 import { type Interval, overlapsAny } from '../block/intervals.ts'
 import { isPartOfWindow } from '../block/meta.ts'
 import type { BlockReader } from '../block/reader.ts'

@@ -4,17 +4,17 @@ import {
   acknowledgementLimits,
   acknowledgementPath,
   type AcknowledgementResponse,
-} from '../../../protocols/http/acknowledgements.ts'
-import { latestStartMs, type Alert } from '../../alerting/alerts/alert.ts'
+} from '../../../../protocols/http/acknowledgements.ts'
+import { latestStartMs, type Alert } from '../../../alerting/alertmanager/alerts/alert.ts'
 import {
   acknowledgementDraft,
   acknowledgementOf,
   type Acknowledgement,
-} from '../../alerting/muting/acknowledgements.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { printLabels } from '../../model/labels.ts'
-import { momentOf } from '../../model/moment.ts'
+} from '../../../alerting/alertmanager/muting/acknowledgements.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { parseDuration } from '../../../core/model/duration.ts'
+import { printLabels } from '../../../core/model/labels.ts'
+import { momentOf } from '../../../core/model/moment.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { JsonObject, readJson } from './json-body.ts'

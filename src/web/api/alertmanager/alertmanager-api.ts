@@ -1,14 +1,14 @@
 // Assembles the HTTP interface of an Alertmanager: API v2, pages and remote procedures, with the limits and metrics of
 // requests. Errors have the texts of go-swagger, from which the API of Prometheus' Alertmanager is generated.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { MetricFamily, MetricsRegistry } from '../../../core/base/metrics.ts'
 import { countedScrapes } from '../edge/counted-scrapes.ts'
 import { preflightRoute } from '../edge/cross-origin.ts'
 import { plainError, type ApiResponse } from '../edge/envelope.ts'
 import type { EdgeClock, Handler, Route, Surface } from '../edge/routes.ts'
 import { profileResponse, type ProfilesBackend } from '../edge/profiles.ts'
-import type { AssetsBackend } from '../edge/application.ts'
+import type { AssetsBackend } from '../edge/web-application.ts'
 import { acknowledgementRoutes } from './acknowledgement-routes.ts'
 import { alertRoutes } from './alert-routes.ts'
 import { json, problemResponse } from './responses.ts'

@@ -1,13 +1,13 @@
 // The functions of an Alertmanager that API v2 and the other endpoints use.
-import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
-import type { Alert } from '../../alerting/alerts/alert.ts'
-import type { PostedAlert } from '../../alerting/alerts/posted-alert.ts'
-import type { MatcherMode } from '../../alerting/matching/matchers.ts'
-import type { Decisions } from '../../alerting/notifying/decisions.ts'
-import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
-import type { Route } from '../../alerting/routing/route.ts'
-import type { Peer, Silences } from '../../alerting/shared-state.ts'
-import type { Labels } from '../../model/labels.ts'
+import type { ManualTopic } from '../../../../protocols/http/manual-topics.ts'
+import type { Alert } from '../../../alerting/alertmanager/alerts/alert.ts'
+import type { PostedAlert } from '../../../alerting/alertmanager/alerts/posted-alert.ts'
+import type { MatcherMode } from '../../../alerting/alertmanager/matching/matchers.ts'
+import type { Decisions } from '../../../alerting/alertmanager/notifying/decisions.ts'
+import type { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
+import type { Route } from '../../../alerting/alertmanager/routing/route.ts'
+import type { Peer, Silences } from '../../../alerting/alertmanager/shared-state.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 
 type ListedReceiver = Readonly<{ name: string; labels: Readonly<Record<string, string>> }>
 

@@ -1,8 +1,8 @@
 // Mimir's API for the Alertmanager configuration of one tenant, as mimirtool, Terraform and Grafana use it.
 // Reading needs the right `configure` too, because the text has the secrets of its receivers.
-import type { SavedRoutesData } from '../../../protocols/http/saved-routes.ts'
-import { errorCodes, PromhiveError } from '../../base/errors.ts'
-import { savedRoutesLimits } from '../../base/limits.ts'
+import type { SavedRoutesData } from '../../../../protocols/http/saved-routes.ts'
+import { errorCodes, PromhiveError } from '../../../core/base/errors.ts'
+import { savedRoutesLimits } from '../../../core/base/limits.ts'
 import { plainError, type ApiResponse } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import { expectedVersionOf, ownerOf, yamlText } from '../edge/saved-documents.ts'

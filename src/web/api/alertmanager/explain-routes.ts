@@ -14,21 +14,21 @@
 // /api/promhive/receivers: the receivers of an alert with these labels, and the routes that lead to them.
 //
 //   ?labels={"severity":"page"}
-import { routingOutline } from '../../alerting/routing/outline.ts'
+import { routingOutline } from '../../../alerting/alertmanager/routing/outline.ts'
 import type {
   DecisionResponse,
   DecisionsResponse,
   HistoryResponse,
-} from '../../../protocols/http/decision-responses.ts'
-import type { AlertIdentity } from '../../alerting/alerts/alert.ts'
-import { matchesAll, printMatchers } from '../../alerting/matching/matchers.ts'
-import type { Decision } from '../../alerting/notifying/decisions.ts'
-import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
-import type { Route as AlertRoute } from '../../alerting/routing/route.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { labelsFromObject, labelsToObject } from '../../model/labels.ts'
-import { momentOf } from '../../model/moment.ts'
-import type { Scope } from '../../model/scope.ts'
+} from '../../../../protocols/http/decision-responses.ts'
+import type { AlertIdentity } from '../../../alerting/alertmanager/alerts/alert.ts'
+import { matchesAll, printMatchers } from '../../../alerting/alertmanager/matching/matchers.ts'
+import type { Decision } from '../../../alerting/alertmanager/notifying/decisions.ts'
+import type { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
+import type { Route as AlertRoute } from '../../../alerting/alertmanager/routing/route.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { labelsFromObject, labelsToObject } from '../../../core/model/labels.ts'
+import { momentOf } from '../../../core/model/moment.ts'
+import type { Scope } from '../../../core/model/scope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
 import { apiTime, json } from './responses.ts'

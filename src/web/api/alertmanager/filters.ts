@@ -1,9 +1,9 @@
 // Parameters that select alerts, groups, silences and receivers.
-import { matchesAll, readMatcher, type MatcherMode } from '../../alerting/matching/matchers.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { labelsFromObject } from '../../model/labels.ts'
-import { checkPatterns, type CompiledMatcher } from '../../model/matching.ts'
-import { compileRegex } from '../../model/regex.ts'
+import { matchesAll, readMatcher, type MatcherMode } from '../../../alerting/alertmanager/matching/matchers.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { labelsFromObject } from '../../../core/model/labels.ts'
+import { checkPatterns, type CompiledMatcher } from '../../../core/model/matching.ts'
+import { compileRegex } from '../../../core/model/regex.ts'
 import type { Form } from '../edge/form.ts'
 import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 

@@ -1,4 +1,5 @@
-// The endpoints of an embedded Alertmanager that its server also offers (src/api/prometheus/alertmanager-routes.ts).
+// The endpoints of an embedded Alertmanager that its server also offers
+// (src/web/api/prometheus/alertmanager-routes.ts).
 import type { EdgeClock, Handler, Route } from '../edge/routes.ts'
 import { acknowledgementRoutes } from './acknowledgement-routes.ts'
 import { alertRoutes } from './alert-routes.ts'

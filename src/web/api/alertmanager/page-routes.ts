@@ -1,6 +1,6 @@
 // Pages for browsers. Alertmanager's own URLs contain the page after `#`, so all of them request `/`.
-import { pagesOfAlertmanager } from '../../../protocols/http/pages.ts'
-import { applicationFile, applicationPage, wellKnownFiles, type AssetsBackend } from '../edge/application.ts'
+import { pagesOfAlertmanager } from '../../../../protocols/http/pages.ts'
+import { applicationFile, applicationPage, wellKnownFiles, type AssetsBackend } from '../edge/web-application.ts'
 import { plain, type ApiResponse } from '../edge/envelope.ts'
 import { manualRoutes } from '../edge/manual-routes.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'

@@ -1,8 +1,8 @@
 // Responses of API v2 with the messages and formats of go-swagger, which its clients expect.
-import { utf8Bytes } from '../../base/bytes.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Labels } from '../../model/labels.ts'
-import { printMoment, type Moment } from '../../model/moment.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Labels } from '../../../core/model/labels.ts'
+import { printMoment, type Moment } from '../../../core/model/moment.ts'
 import type { ApiResponse } from '../edge/envelope.ts'
 import type { EdgeClock } from '../edge/routes.ts'
 import { TimeSlice } from './time-slice.ts'

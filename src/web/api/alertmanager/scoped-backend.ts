@@ -1,13 +1,13 @@
 // An Alertmanager as a tenant sees it. Restricted requests get only this backend
-// (src/api/edge/access/scoped-routes.ts).
-import type { Alert } from '../../alerting/alerts/alert.ts'
-import { reasonWithoutError, type Decision } from '../../alerting/notifying/decisions.ts'
-import { AlertGroup } from '../../alerting/routing/alert-group.ts'
-import { restrictedMark } from '../../alerting/routing/outline.ts'
-import { isSavedRoute } from '../../alerting/routing/tenancy.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { emptyLabels, printLabels } from '../../model/labels.ts'
-import type { Scope } from '../../model/scope.ts'
+// (src/web/api/edge/access/scoped-routes.ts).
+import type { Alert } from '../../../alerting/alertmanager/alerts/alert.ts'
+import { reasonWithoutError, type Decision } from '../../../alerting/alertmanager/notifying/decisions.ts'
+import { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
+import { restrictedMark } from '../../../alerting/alertmanager/routing/outline.ts'
+import { isSavedRoute } from '../../../alerting/alertmanager/routing/tenancy.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { emptyLabels, printLabels } from '../../../core/model/labels.ts'
+import type { Scope } from '../../../core/model/scope.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import type { Route } from '../edge/routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'

@@ -1,9 +1,9 @@
 // The silences as a tenant sees them. It sees those that name it, and changes those that can mute no other tenant.
-import type { Silence } from '../../alerting/shared-state.ts'
-import { listedValues } from '../../alerting/silence-tenants.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { matcherOfValues, type Scope } from '../../model/scope.ts'
+import type { Silence } from '../../../alerting/alertmanager/shared-state.ts'
+import { listedValues } from '../../../alerting/alertmanager/silence-tenants.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { matcherOfValues, type Scope } from '../../../core/model/scope.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 
 type MatcherSet = readonly Matcher[]

@@ -1,10 +1,15 @@
 // /api/v2/silences and /api/v2/silence/{id}. Source: alertmanager api/v2/api.go, api/v2/compat.go, openapi.yaml.
-import { isLabelName, printMatchers } from '../../alerting/matching/matchers.ts'
-import { silenceState, type Silence, type SilenceDraft, type SilenceState } from '../../alerting/shared-state.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { labelsToObject, quote } from '../../model/labels.ts'
-import type { Matcher, MatchKind } from '../../model/matcher.ts'
-import { momentOf } from '../../model/moment.ts'
+import { isLabelName, printMatchers } from '../../../alerting/alertmanager/matching/matchers.ts'
+import {
+  silenceState,
+  type Silence,
+  type SilenceDraft,
+  type SilenceState,
+} from '../../../alerting/alertmanager/shared-state.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { labelsToObject, quote } from '../../../core/model/labels.ts'
+import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
+import { momentOf } from '../../../core/model/moment.ts'
 import type { Form } from '../edge/form.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import { apiTime, empty, flagOf, json, missingValue, wrongType } from './responses.ts'

@@ -1,12 +1,12 @@
 // /api/v2/status, /api/v2/receivers, /api/promhive/notices, the remaining response of API v1, and the endpoints for
 // managing the process.
 // Source: alertmanager api/v2/api.go, api/v1_deprecation_router.go, httpserver/httpserver.go.
-import { labelsFromObject } from '../../model/labels.ts'
-import { momentOf } from '../../model/moment.ts'
-import { matchesAll } from '../../alerting/matching/matchers.ts'
-import { messageOf } from '../../base/errors.ts'
-import { FamilyWriter, writtenContentTypes, writtenFormat } from '../../../protocols/exposition/write.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
+import { labelsFromObject } from '../../../core/model/labels.ts'
+import { momentOf } from '../../../core/model/moment.ts'
+import { matchesAll } from '../../../alerting/alertmanager/matching/matchers.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { FamilyWriter, writtenContentTypes, writtenFormat } from '../../../../protocols/exposition/write.ts'
+import type { MetricFamily } from '../../../core/base/metrics.ts'
 import { plain, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import { apiTime, json } from './responses.ts'

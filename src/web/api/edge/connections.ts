@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ServerHttp2Stream } from 'node:http2'
 import type { Server, Socket } from 'node:net'
-import type { Logger } from '../../base/logger.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 
 type Connection = { readonly key: string; readonly socket: Socket; requests: number; response: ServerResponse | null }
 /** Addresses and ports, which the plain socket and its TLS socket have in common. */

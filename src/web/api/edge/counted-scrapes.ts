@@ -1,5 +1,5 @@
 // Counts the scrapes of a server's own metrics, under the names that Go's client library has for them.
-import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
+import type { MetricFamily, MetricsRegistry } from '../../../core/base/metrics.ts'
 
 type Gather = () => Promise<readonly MetricFamily[]>
 

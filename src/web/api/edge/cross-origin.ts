@@ -1,8 +1,8 @@
 // Rules for pages of other origins: the CORS headers that let them read,
 // and the check that keeps them from changing anything through a user's browser (CSRF).
 import type { IncomingHttpHeaders } from 'node:http'
-import { ownPageHeader } from '../../../protocols/http/own-page.ts'
-import { compileRegex } from '../../model/regex.ts'
+import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
+import { compileRegex } from '../../../core/model/regex.ts'
 import { plainError } from './envelope.ts'
 import type { Route, Surface } from './routes.ts'
 

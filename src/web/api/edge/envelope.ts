@@ -1,8 +1,8 @@
 // Responses of routes, independent of sockets, and the common structure of the JSON API's responses.
-import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import type { ResponseHold } from '../../base/query-memory/reservation.ts'
+import { errorCodes, messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import type { ResponseHold } from '../../../core/base/query-memory/reservation.ts'
 
 /** `body` is sent unchanged, part by part. `contentType` is '' for none. */
 export type ApiResponse = Readonly<{

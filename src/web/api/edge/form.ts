@@ -1,8 +1,8 @@
 // Parses parameters of URLs and form bodies like Go's net/url.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { pushTo } from '../../base/multi-map.ts'
-import { parsingCosts } from '../../base/memory/text-cost.ts'
-import { quote } from '../../model/labels.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { pushTo } from '../../../core/base/multi-map.ts'
+import { parsingCosts } from '../../../core/base/memory/text-cost.ts'
+import { quote } from '../../../core/model/labels.ts'
 import { readBody, type BodySource } from './read-body.ts'
 
 /** The maximum number of parameters, and size of a form body (Go's limit). */

@@ -1,5 +1,5 @@
-import { splitHostPort } from '../../model/net/address.ts'
-import { withoutCredentials } from '../../model/net/url.ts'
+import { splitHostPort } from '../../../core/model/net/address.ts'
+import { withoutCredentials } from '../../../core/model/net/url.ts'
 
 /**
  * Converts a target's URL for use on other machines: localhost is replaced by the server's external host, and if the

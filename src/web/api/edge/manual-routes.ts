@@ -1,6 +1,6 @@
 // Serves the manual. Each request reads one of the files that the build has rendered, so nothing stays in memory.
-import { contentsPage } from '../../../protocols/http/manual.ts'
-import { applicationFile, type AssetsBackend } from './application.ts'
+import { contentsPage } from '../../../../protocols/http/manual.ts'
+import { applicationFile, type AssetsBackend } from './web-application.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
 import type { ApiRequest, Route } from './routes.ts'
 

@@ -1,7 +1,7 @@
 // Responses to requests that match no route, like those of Go's servers: a redirect if the intended path is clear, else
 // 404 or 405. OPTIONS gets the methods of its path, because HAProxy checks health that way.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { pathOf } from '../../base/url-path.ts'
+import { pathOf } from '../../../core/base/url-path.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
 import { isInApiV2 } from './path-spellings.ts'
 import { prefixOf, splitUrl, type Surface } from './routes.ts'

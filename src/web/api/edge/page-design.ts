@@ -1,5 +1,5 @@
 // The logo and the colours of the web application, for the pages that the server writes itself. The values are those of
-// src/ui/design/tokens.css and src/ui/icons/favicon.svg: these pages load no other files.
+// src/web/ui/design/tokens.css and src/web/ui/icons/favicon.svg: these pages load no other files.
 import { createHash } from 'node:crypto'
 
 export const logoHtml =

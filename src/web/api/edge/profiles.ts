@@ -1,9 +1,9 @@
 // /debug/pprof: profiles for `go tool pprof` and `promtool debug`, with the paths and parameters of Go's
 // net/http/pprof. The backend records the profiles.
 import { gzip } from 'node:zlib'
-import { messageOf } from '../../base/errors.ts'
-import { pathOf } from '../../base/url-path.ts'
-import { encodeProfile, printProfile, type PprofProfile } from '../../../protocols/pprof/profile.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { pathOf } from '../../../core/base/url-path.ts'
+import { encodeProfile, printProfile, type PprofProfile } from '../../../../protocols/pprof/profile.ts'
 import { noContent, plainError, type ApiResponse } from './envelope.ts'
 import type { ApiRequest } from './routes.ts'
 

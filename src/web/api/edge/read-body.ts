@@ -1,11 +1,11 @@
 // Reads bodies of requests from the socket into reusable buffers.
 import type { IncomingMessage } from 'node:http'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
-import { readZstdFrame } from '../../model/net/zstd-frame.ts'
-import { ByteReader } from '../../base/bytes.ts'
-import { threadCaches } from '../../base/memory/thread-caches.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { freeColumn } from '../../base/short-lived-columns.ts'
+import { readZstdFrame } from '../../../core/model/net/zstd-frame.ts'
+import { ByteReader } from '../../../core/base/bytes.ts'
+import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { freeColumn } from '../../../core/base/short-lived-columns.ts'
 import { smallBytesMax, type RequestMemory } from './request-memory.ts'
 
 export type BodySource = Readonly<{ raw: IncomingMessage; memory: RequestMemory }>

@@ -8,10 +8,10 @@
 // already hold counts against a separate limit. Otherwise their bodies could fill the pool, and none could continue.
 //
 // The shares below are factors of the pool's limit.
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { memoryExcess } from '../../base/memory/client-memory.ts'
-import type { TextCost } from '../../base/memory/text-cost.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { memoryExcess } from '../../../core/base/memory/client-memory.ts'
+import type { TextCost } from '../../../core/base/memory/text-cost.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
 
 type Timers = Readonly<{ after: (delayMs: number, task: () => void) => { cancel(): void } }>

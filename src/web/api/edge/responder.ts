@@ -2,7 +2,7 @@
 import { pipeline, Readable } from 'node:stream'
 import { createDeflate, createGzip } from 'node:zlib'
 import type { FastifyReply, onSendHookHandler } from 'fastify'
-import { utf8Bytes } from '../../base/bytes.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { compressBody, level } from './compression.ts'
 import type { ApiResponse } from './envelope.ts'
 import type { Progress } from './response-memory.ts'

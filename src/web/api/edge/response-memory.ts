@@ -1,9 +1,9 @@
 // Limits the memory of all responses that wait for their clients,
 // so that a few slow readers of large responses can't exhaust the machine's memory.
 import type { ServerResponse } from 'node:http'
-import type { Logger } from '../../base/logger.ts'
+import type { Logger } from '../../../core/base/logger.ts'
 import type { EdgeClock } from './routes.ts'
-import type { ResponseHold } from '../../base/query-memory/reservation.ts'
+import type { ResponseHold } from '../../../core/base/query-memory/reservation.ts'
 
 /** The number of bytes that a client has read, which the responder updates. */
 export type Progress = { takenBytes: number }

@@ -1,17 +1,17 @@
 // The types with which a program (Prometheus, Alertmanager or Pushgateway) describes its routes to the edge, which is
 // the HTTP server that all of them use. The access file (--web.access.file) gives callers their rights and tenants.
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Right } from '../../../protocols/http/caller.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import type { Span } from '../../base/span.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import type { Scope } from '../../model/scope.ts'
+import type { Right } from '../../../../protocols/http/caller.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import type { Span } from '../../../core/base/span.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import type { Scope } from '../../../core/model/scope.ts'
 import type { Caller } from './access/caller.ts'
 import type { ApiResponse } from './envelope.ts'
 import type { Form } from './form.ts'
 import type { RequestMemory } from './request-memory.ts'
 
-/** The part of the clock in src/ports that the edge uses. */
+/** The part of the clock in src/core/ports that the edge uses. */
 export interface EdgeClock {
   nowMs(): number
   monotonicMs(): number

@@ -2,10 +2,10 @@
 //
 // Saved documents are the dashboards, rule groups and alert routes that users store through the API. A request's scope
 // is the matchers that restrict it, and tenants are the values of the caller's `scopeLabel`.
-import { utf8Text } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { parsingCosts, type TextCost } from '../../base/memory/text-cost.ts'
-import { expansionBytes } from '../../base/memory/regex-size.ts'
+import { utf8Text } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { parsingCosts, type TextCost } from '../../../core/base/memory/text-cost.ts'
+import { expansionBytes } from '../../../core/base/memory/regex-size.ts'
 import { badRequest } from './form.ts'
 import { readBody, type BodySource } from './read-body.ts'
 import { MemoryRefusal } from './request-memory.ts'

@@ -8,13 +8,13 @@ import type { Http2SecureServer } from 'node:http2'
 import type { Server as HttpsServer } from 'node:https'
 import { isIP } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Tracer } from '../../base/span.ts'
-import { noteWork } from '../../base/work.ts'
-import { isWildcard, parseAddress, printAddress, splitHostPort } from '../../model/net/address.ts'
-import { trustAnyOf } from '../../model/tls-as-in-go.ts'
-import { listenTcp } from '../../ports/node/net/listen.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Tracer } from '../../../core/base/span.ts'
+import { noteWork } from '../../../core/base/work.ts'
+import { isWildcard, parseAddress, printAddress, splitHostPort } from '../../../core/model/net/address.ts'
+import { trustAnyOf } from '../../../core/model/tls-as-in-go.ts'
+import { listenTcp } from '../../../core/ports/node/net/listen.ts'
 import type { AccessSource } from './access/options.ts'
 import { RequestPool } from './request-memory.ts'
 import { ResponseMemory } from './response-memory.ts'
@@ -101,7 +101,7 @@ export async function startEdge(
   const memory = new ResponseMemory(options.responseBytesMax, clock, logger)
 
   // Imported here, so that programs that use `promhive/exporter` with their own server do not load Fastify.
-  const { buildApp } = await import('./app.ts')
+  const { buildApp } = await import('./fastify-app.ts')
   const surface = surfaceOf(closing.signal)
   const access =
     source === null

@@ -1,8 +1,8 @@
 // /api/v1/admin: deleting samples, and snapshots.
-import type { Backup } from '../../../protocols/http/backup-responses.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { quote } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import type { Backup } from '../../../../protocols/http/backup-responses.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { quote } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
 import { noContent, success } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import { type ApiRoute, json, matchParameter, parameter, timeParameter } from './openapi-operation.ts'
@@ -10,7 +10,7 @@ import { flag, ref } from './openapi-schemas.ts'
 import { booleanOf, invalidParameter, maxTimeMs, minTimeMs, timeOr } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { QueryLanguage } from './query-routes.ts'
-import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
+import type { Verification, VerificationAction } from '../../../../protocols/http/verification-responses.ts'
 
 export interface AdminBackend {
   deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void>

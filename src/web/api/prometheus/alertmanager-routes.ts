@@ -2,8 +2,8 @@
 //
 // Mimir's /api/v1/alerts is a tenant's Alertmanager configuration, but Prometheus' is the list of alerts. So clients of
 // Mimir get the base URL /mimir, and also the root if a route prefix has moved Prometheus' API away from there.
-import { acknowledgementPath } from '../../../protocols/http/acknowledgements.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { plainError } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'

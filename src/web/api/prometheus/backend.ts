@@ -1,11 +1,11 @@
-// The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/api converts
-// to JSON, so backends are independent of HTTP. They throw PromhiveError, whose code determines status and errorType
-// (src/api/edge/envelope.ts). An AbortSignal aborts when the client disconnects or the server stops: the function may
-// then throw any error.
-import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
-import type { PairOptions } from '../../pairs/election/pair-appender.ts'
-import type { Appender } from '../../model/appender.ts'
-import type { AssetsBackend } from '../edge/application.ts'
+// The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/web/api
+// converts to JSON, so backends are independent of HTTP. They throw PromhiveError, whose code determines status and
+// errorType (src/web/api/edge/envelope.ts). An AbortSignal aborts when the client disconnects or the server stops: the
+// function may then throw any error.
+import type { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
+import type { PairOptions } from '../../../ingest/ha-pairs/election/pair-appender.ts'
+import type { Appender } from '../../../core/model/appender.ts'
+import type { AssetsBackend } from '../edge/web-application.ts'
 import type { ProfilesBackend } from '../edge/profiles.ts'
 import type { Handler, Route } from '../edge/routes.ts'
 import type { AdminBackend } from './admin-routes.ts'

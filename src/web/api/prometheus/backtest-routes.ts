@@ -1,15 +1,15 @@
 // Backtests: what alerting rules would have done in the past, and unit tests made from that. Neither changes anything.
-import type { Backtest } from '../../../protocols/http/backtest.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { backtestLimits } from '../../base/limits.ts'
-import { parsingCosts } from '../../base/memory/text-cost.ts'
-import type { Scope } from '../../model/scope.ts'
+import type { Backtest } from '../../../../protocols/http/backtest.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { backtestLimits } from '../../../core/base/limits.ts'
+import { parsingCosts } from '../../../core/base/memory/text-cost.ts'
+import type { Scope } from '../../../core/model/scope.ts'
 import { success } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import { invalidParameter, timeOf, timeOr } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
-import { expansionBytes } from '../../base/memory/regex-size.ts'
+import { expansionBytes } from '../../../core/base/memory/regex-size.ts'
 
 export type BacktestRequest = Readonly<{
   /** The text of a rule file. */

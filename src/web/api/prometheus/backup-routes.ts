@@ -1,6 +1,6 @@
 // /api/promhive/backups: lets a client download the snapshots of all nodes of a hive through one of them.
 // /api/promhive/verification: makes all nodes check their files.
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { success } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Handler, Route } from '../edge/routes.ts'

@@ -1,6 +1,6 @@
 // /api/v1/cluster: the state of the hive as this node knows it, and commands. Only members of a hive have these routes.
-import type { ClusterStatus, ReplicaStatus, StopCheck } from '../../../protocols/http/cluster-responses.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import type { ClusterStatus, ReplicaStatus, StopCheck } from '../../../../protocols/http/cluster-responses.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { success } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'

@@ -1,6 +1,6 @@
 // /api/promhive/discovered?search=…: the number of discovered targets in each scrape pool that match these words.
 // A browser would have to load all targets to count them.
-import type { DiscoveredCounts } from '../../../protocols/http/prometheus-responses.ts'
+import type { DiscoveredCounts } from '../../../../protocols/http/prometheus-responses.ts'
 import type { TargetsBackend } from './target-routes.ts'
 import { discoveryText, wordsTest } from './target-selection.ts'
 

@@ -1,5 +1,5 @@
 // /api/v1/features: the capabilities of this server.
-import type { FeaturesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { FeaturesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { success } from '../edge/envelope.ts'
 import type { Edge } from './backend.ts'
 import { type ApiRoute, json } from './openapi-operation.ts'

@@ -1,12 +1,12 @@
 // GET /federate: the newest samples of selected series in an exposition format. Floats are untyped, native histograms
 // require protobuf, and histograms with custom buckets are sent as classic ones. Source: prometheus web/federate.go.
-import { type MetricFormat, nameText, negotiate, seriesText } from '../../../protocols/exposition/metric-format.ts'
-import { escapeName } from '../../../protocols/exposition/names.ts'
-import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Numbers } from '../../base/metrics.ts'
-import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
+import { type MetricFormat, nameText, negotiate, seriesText } from '../../../../protocols/exposition/metric-format.ts'
+import { escapeName } from '../../../../protocols/exposition/names.ts'
+import { ProtoWriter } from '../../../../protocols/remote/protobuf.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Numbers } from '../../../core/base/metrics.ts'
+import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../../core/model/histogram.ts'
 import {
   compareText,
   isLegacyLabelName,
@@ -15,13 +15,13 @@ import {
   labelValue,
   metricName,
   metricNameLabel,
-} from '../../model/labels.ts'
-import { formatFloatG } from '../../model/number-text.ts'
+} from '../../../core/model/labels.ts'
+import { formatFloatG } from '../../../core/model/number-text.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import type { LatestSamples } from './series-routes.ts'
-import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 import { reservedResponse } from './reserved-response.ts'
 
 /** A piece of the response ends after this many series, or in protobuf after the family that reaches this number. */

@@ -1,5 +1,5 @@
 import { escapeHtml } from '../edge/escape-html.ts'
-import type { BuildInfoData } from '../../../protocols/http/prometheus-responses.ts'
+import type { BuildInfoData } from '../../../../protocols/http/prometheus-responses.ts'
 
 const links: readonly (readonly [path: string, what: string])[] = [
   ['/metrics', 'Metrics of this server'],

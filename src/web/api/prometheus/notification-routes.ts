@@ -1,6 +1,6 @@
 // /api/v1/notifications: current notifications for users, as a list and as a live stream.
 import type { ServerResponse } from 'node:http'
-import type { NotificationData } from '../../../protocols/http/prometheus-responses.ts'
+import type { NotificationData } from '../../../../protocols/http/prometheus-responses.ts'
 import { type ApiResponse, success } from '../edge/envelope.ts'
 import type { Edge } from './backend.ts'
 import { notices, type Notification } from './notifications.ts'

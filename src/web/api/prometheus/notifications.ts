@@ -1,7 +1,7 @@
 // Notifications for users of the web application: a short list, and a limited number of live subscribers.
 // Source: prometheus util/notifications.
-import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
-import type { MetricsRegistry, Numbers } from '../../base/metrics.ts'
+import type { ManualTopic } from '../../../../protocols/http/manual-topics.ts'
+import type { MetricsRegistry, Numbers } from '../../../core/base/metrics.ts'
 
 export const notices = {
   reloadFailed: 'Configuration reload has failed.',

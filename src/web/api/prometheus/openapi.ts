@@ -1,6 +1,6 @@
 // GET /api/v1/openapi.yaml: the description of the API. The folder openapi/ is only loaded with the first request.
 import { stringify } from 'yaml'
-import { withoutCredentials } from '../../model/net/url.ts'
+import { withoutCredentials } from '../../../core/model/net/url.ts'
 import type { ApiResponse } from '../edge/envelope.ts'
 import type { Edge } from './backend.ts'
 import type { ApiRoute } from './openapi-operation.ts'

@@ -1,4 +1,4 @@
-import type { WriteMessage } from '../../write-receiver/remote-write.ts'
+import type { WriteMessage } from '../../../ingest/receiver/remote-write.ts'
 import type { EdgeOptions } from '../edge/server.ts'
 
 /** The options of the edge from the command line. */

@@ -1,11 +1,11 @@
 // /api/promhive: commands to single actors, on any node of the hive: scrape a target now, evaluate a rule group now,
 // pause either of them.
-import { pauseMsMax, type RuleGroupAddress, type TargetAddress } from '../../../protocols/bus/control.ts'
-import type { ActiveTarget, RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { parseDuration, printDuration } from '../../model/duration.ts'
-import { labelValue, quote } from '../../model/labels.ts'
+import { pauseMsMax, type RuleGroupAddress, type TargetAddress } from '../../../../protocols/bus/control.ts'
+import type { ActiveTarget, RuleGroupStatus } from '../../../../protocols/bus/status.ts'
+import type { RulesData, TargetsData } from '../../../../protocols/http/prometheus-responses.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { parseDuration, printDuration } from '../../../core/model/duration.ts'
+import { labelValue, quote } from '../../../core/model/labels.ts'
 import { success } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'

@@ -1,8 +1,8 @@
 // Parses times, durations and limits in parameters of API requests like Prometheus.
-import type { PromhiveError } from '../../base/errors.ts'
-import { parseDuration } from '../../model/duration.ts'
-import { quote } from '../../model/labels.ts'
-import { parseGoFloat } from '../../model/number-text.ts'
+import type { PromhiveError } from '../../../core/base/errors.ts'
+import { parseDuration } from '../../../core/model/duration.ts'
+import { quote } from '../../../core/model/labels.ts'
+import { parseGoFloat } from '../../../core/model/number-text.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 
 import { parseRfc3339 } from './time-text.ts'

@@ -1,10 +1,10 @@
 // Starts Prometheus' HTTP interface. Its routes, readiness, request metrics and errors form a `Surface`, which
 // `startEdge` serves. Routes are built from an `Edge`: the options, the tools, and the backend that does their work.
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import { refusedRetryMs } from '../../model/appender.ts'
-import { WriteReceiver } from '../../write-receiver/remote-write.ts'
-import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
-import { singleMetric, type MetricsRegistry } from '../../base/metrics.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import { refusedRetryMs } from '../../../core/model/appender.ts'
+import { WriteReceiver } from '../../../ingest/receiver/remote-write.ts'
+import { errorCodes, messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { singleMetric, type MetricsRegistry } from '../../../core/base/metrics.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import { type ApiResponse, failure, failureOf, plain, plainError } from '../edge/envelope.ts'
 import type { Surface } from '../edge/routes.ts'

@@ -1,8 +1,8 @@
 // Data and tools that all handlers of Prometheus' routes share.
-import type { WriteReceiver } from '../../write-receiver/remote-write.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
-import type { Span } from '../../base/span.ts'
+import type { WriteReceiver } from '../../../ingest/receiver/remote-write.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { MetricsRegistry } from '../../../core/base/metrics.ts'
+import type { Span } from '../../../core/base/span.ts'
 import type { ApiRequest, EdgeClock } from '../edge/routes.ts'
 import type { Notifications } from './notifications.ts'
 import type { ApiOptions } from './options.ts'

@@ -1,14 +1,14 @@
 // The routes that take a PromQL expression: instant and range queries, cost estimates, exemplars, formatting, parsing
 // and query plans. The file first declares what they need from the backend. Errors have Prometheus' messages.
-import type { QueryPlan } from '../../../protocols/http/query-plan.ts'
-import type { QueryParts } from '../../../protocols/http/query-parts.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import { printGoDuration } from '../../model/go-duration.ts'
-import { type Labels, labelsToObject, quote } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { formatSampleValue } from '../../model/number-text.ts'
+import type { QueryPlan } from '../../../../protocols/http/query-plan.ts'
+import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { printGoDuration } from '../../../core/model/go-duration.ts'
+import { type Labels, labelsToObject, quote } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { formatSampleValue } from '../../../core/model/number-text.ts'
 import { type ApiResponse, noContent, success, successBytes, successStream } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
@@ -38,8 +38,8 @@ import {
   wholeMs,
 } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
-import type { ResponseHold } from '../../base/query-memory/reservation.ts'
-import { planBytes } from '../../base/memory/plan-size.ts'
+import type { ResponseHold } from '../../../core/base/query-memory/reservation.ts'
+import { planBytes } from '../../../core/base/memory/plan-size.ts'
 
 /** `scope`: matchers that restrict a request to the series of a tenant. */
 export type Scoped = Readonly<{ scope?: readonly Matcher[] }>

@@ -5,7 +5,7 @@
 // Two limits of memory apply. The request's body and its decoding count against `memory`, like all HTTP requests. The
 // response counts as query memory, in a `Reservation`. Its `handOver` runs a read and then releases what the storage
 // has reserved for it, so that the result does not count twice when this file reserves it for the encoding.
-import { chunkedContentType, encodeFrames } from '../../../protocols/remote/read-chunks.ts'
+import { chunkedContentType, encodeFrames } from '../../../../protocols/remote/read-chunks.ts'
 import {
   decodeReadRequest,
   encodeReadResponse,
@@ -14,23 +14,23 @@ import {
   type ReadSeries,
   withExternal,
   withoutExternal,
-} from '../../../protocols/remote/read.ts'
-import { ByteWriter } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { Semaphore } from '../../base/semaphore.ts'
-import { compareLabels, type Labels } from '../../model/labels.ts'
+} from '../../../../protocols/remote/read.ts'
+import { ByteWriter } from '../../../core/base/bytes.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { Semaphore } from '../../../core/base/semaphore.ts'
+import { compareLabels, type Labels } from '../../../core/model/labels.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import { readBody, type BodySource } from '../edge/read-body.ts'
 import type { ApiRoute } from './openapi-operation.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { RawQuery, SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
-import { copiedBytes } from '../../base/query-memory/estimate.ts'
-import type { Reservation } from '../../base/query-memory/reservation.ts'
+import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
+import type { Reservation } from '../../../core/base/query-memory/reservation.ts'
 import { reservedResponse } from './reserved-response.ts'
 import { MemoryRefusal } from '../edge/request-memory.ts'
-import { snappyLength } from '../../../protocols/remote/snappy.ts'
-import { checkPatterns } from '../../model/matching.ts'
+import { snappyLength } from '../../../../protocols/remote/snappy.ts'
+import { checkPatterns } from '../../../core/model/matching.ts'
 
 type Edge = EdgeOf<Readonly<{ series: SeriesBackend; status: StatusBackend }>>
 

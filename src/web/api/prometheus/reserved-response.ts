@@ -1,5 +1,5 @@
-import type { Cancellation } from '../../base/cancel.ts'
-import type { Reservation } from '../../base/query-memory/reservation.ts'
+import type { Cancellation } from '../../../core/base/cancel.ts'
+import type { Reservation } from '../../../core/base/query-memory/reservation.ts'
 import type { ApiResponse } from '../edge/envelope.ts'
 import { byteLength } from '../edge/responder.ts'
 

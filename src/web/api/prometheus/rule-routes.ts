@@ -1,7 +1,7 @@
 // /api/v1/rules, /api/v1/alerts and /api/v1/alertmanagers, with Prometheus' parameters and error messages.
 import { createHash } from 'node:crypto'
-import type { RuleGroupAddress } from '../../../protocols/bus/control.ts'
-import type { AlertStatus, EmptySelector, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
+import type { RuleGroupAddress } from '../../../../protocols/bus/control.ts'
+import type { AlertStatus, EmptySelector, RuleGroupStatus, RuleStatus } from '../../../../protocols/bus/status.ts'
 import type {
   AlertData,
   AlertingRuleData,
@@ -9,11 +9,11 @@ import type {
   EmptySelectorData,
   RecordingRuleData,
   RulesData,
-} from '../../../protocols/http/prometheus-responses.ts'
-import { appendAll } from '../../base/append-all.ts'
-import { type Labels, labelsToObject, labelValue, quote } from '../../model/labels.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import { formatFloatE } from '../../model/number-text.ts'
+} from '../../../../protocols/http/prometheus-responses.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
+import { type Labels, labelsToObject, labelValue, quote } from '../../../core/model/labels.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { formatFloatE } from '../../../core/model/number-text.ts'
 import { success, successInPieces } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import { type ApiRoute, json, matchParameter, parameter } from './openapi-operation.ts'

@@ -1,12 +1,12 @@
 // The backend as a tenant sees it. All reads of a restricted request pass through here
-// (src/api/edge/access/scoped-routes.ts). Methods are listed one by one, so that a new one does not compile until
+// (src/web/api/edge/access/scoped-routes.ts). Methods are listed one by one, so that a new one does not compile until
 // somebody has decided how to restrict it.
-import type { RuleGroupStatus, RuleStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
-import type { Scope } from '../../model/scope.ts'
+import type { RuleGroupStatus, RuleStatus, TargetMetadata } from '../../../../protocols/bus/status.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import type { Scope } from '../../../core/model/scope.ts'
 import type { ApiBackend } from './backend.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
 import { labelLookups } from './dashboards/label-lookups.ts'
@@ -15,8 +15,8 @@ import type { QueryBackend } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend, SeriesQuery } from './series-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
-import { mergePairs } from '../../model/label-changes.ts'
-import { withoutSharedSource } from '../../model/series-limits.ts'
+import { mergePairs } from '../../../core/model/label-changes.ts'
+import { withoutSharedSource } from '../../../core/model/series-limits.ts'
 
 /**
  * The parts that are not replaced here have only routes that are closed to tenants, or that reveal nothing about them.

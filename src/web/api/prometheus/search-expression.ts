@@ -1,8 +1,8 @@
 // Parses `search_expr` of /api/v1/search/*: words joined by AND, OR and NOT, with parentheses and quotes.
 // Source: prometheus util/searchexpr.
-import { utf8Length } from '../../base/bytes.ts'
+import { utf8Length } from '../../../core/base/bytes.ts'
 import { badRequest } from '../edge/form.ts'
-import { quote } from '../../model/labels.ts'
+import { quote } from '../../../core/model/labels.ts'
 import { termScorer, type Scorer, type SearchTerms } from './search-score.ts'
 
 const bytesMax = 4096

@@ -1,7 +1,7 @@
 // /api/v1/search/*: names and values for autocompletion, scored, as lines of JSON. Source: prometheus
 // web/api/v1/search.go.
-import { PromhiveError } from '../../base/errors.ts'
-import { compareText, metricNameLabel, quote } from '../../model/labels.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { compareText, metricNameLabel, quote } from '../../../core/model/labels.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import type { ApiRequest, Streaming } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'

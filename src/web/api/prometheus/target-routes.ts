@@ -1,5 +1,5 @@
 // /api/v1: targets, scrape pools, metadata, Alertmanagers.
-import type { TargetAddress } from '../../../protocols/bus/control.ts'
+import type { TargetAddress } from '../../../../protocols/bus/control.ts'
 import type {
   ActiveTarget,
   AlertmanagerUrls,
@@ -7,17 +7,24 @@ import type {
   DroppedTarget,
   RelabelStep,
   TargetMetadata,
-} from '../../../protocols/bus/status.ts'
+} from '../../../../protocols/bus/status.ts'
 import type {
   DiscoveryTroublesData,
   MetadataData,
   TargetMetadataData,
   TargetsData,
-} from '../../../protocols/http/prometheus-responses.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { compareText, labelsFrom, labelsKey, labelsToObject, labelValue, type Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatchers } from '../../model/matching.ts'
+} from '../../../../protocols/http/prometheus-responses.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import {
+  compareText,
+  labelsFrom,
+  labelsKey,
+  labelsToObject,
+  labelValue,
+  type Labels,
+} from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
 import { success, successText } from '../edge/envelope.ts'
 import { badRequest, Form } from '../edge/form.ts'
 import { globalUrl } from '../edge/global-url.ts'

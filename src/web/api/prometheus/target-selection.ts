@@ -7,10 +7,10 @@ import type {
   TargetFilter,
   TargetMetadata,
   TargetSelection,
-} from '../../../protocols/bus/status.ts'
-import { hashBytes } from '../../model/label-bytes.ts'
-import { labelsKey, onlyLabels, type Labels } from '../../model/labels.ts'
-import { Scope } from '../../model/scope.ts'
+} from '../../../../protocols/bus/status.ts'
+import { hashBytes } from '../../../core/model/label-bytes.ts'
+import { labelsKey, onlyLabels, type Labels } from '../../../core/model/labels.ts'
+import { Scope } from '../../../core/model/scope.ts'
 
 /** Equal on all nodes that scrape the target. */
 export function targetKey({ scrapePool, scrapeUrl, labels }: ActiveTarget): string {

@@ -1,6 +1,6 @@
 // Formats times in responses like Go's time.Time: RFC 3339 in UTC. Does not use the Date object.
-import { daysInMonth, daysOf } from '../../base/calendar.ts'
-import { momentOf, printMoment, zeroMoment } from '../../model/moment.ts'
+import { daysInMonth, daysOf } from '../../../core/base/calendar.ts'
+import { momentOf, printMoment, zeroMoment } from '../../../core/model/moment.ts'
 
 /** `2026-01-02T13:36:40.2Z`: without trailing zeros in the fraction, like RFC3339Nano. 0 means "never". */
 export function timeText(ms: number): string {

@@ -1,16 +1,16 @@
 // A group in the format of /api/v1/metrics.
-import { BucketList } from '../../model/histogram-buckets.ts'
-import { labelsToObject } from '../../model/labels.ts'
-import { formatFloatG } from '../../model/number-text.ts'
+import { BucketList } from '../../../core/model/histogram-buckets.ts'
+import { labelsToObject } from '../../../core/model/labels.ts'
+import { formatFloatG } from '../../../core/model/number-text.ts'
 import {
   valuesOf,
   type FamilyType,
   type PushedFamily,
   type PushedMetric,
-} from '../../../protocols/exposition/families.ts'
-import type { HistogramMessage } from '../../../protocols/exposition/protobuf-messages.ts'
-import { toHistogram } from '../../../protocols/exposition/protobuf.ts'
-import type { WireBucket } from '../../../protocols/http/prometheus-responses.ts'
+} from '../../../../protocols/exposition/families.ts'
+import type { HistogramMessage } from '../../../../protocols/exposition/protobuf-messages.ts'
+import { toHistogram } from '../../../../protocols/exposition/protobuf.ts'
+import type { WireBucket } from '../../../../protocols/http/prometheus-responses.ts'
 
 export type GroupView = Readonly<{
   labels: Readonly<Record<string, string>>

@@ -1,5 +1,5 @@
 // The script of the page with all groups.
-import { ownPageHeader } from '../../../protocols/http/own-page.ts'
+import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 
 export const groupsScript = [
   "const groups = [...document.querySelectorAll('button[data-path]')]",

@@ -1,9 +1,9 @@
 // Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip
 // or framed snappy.
-import { crc32c } from '../../base/crc32c.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
-import { snappyLength, unsnappy } from '../../../protocols/remote/snappy.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../../protocols/exposition/families.ts'
+import { snappyLength, unsnappy } from '../../../../protocols/remote/snappy.ts'
 import { decompress, readBody, type BodySource } from '../edge/read-body.ts'
 import type { RequestMemory } from '../edge/request-memory.ts'
 import { pushedProtobufCost, pushedTextCost } from './push-cost.ts'

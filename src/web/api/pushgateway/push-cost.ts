@@ -1,7 +1,7 @@
 // Estimates the memory for parsing a push. What storing it takes is counted afterwards, in
-// src/pushgateway/push-memory.ts.
+// src/ingest/pushgateway/push-memory.ts.
 import protobuf from 'protobufjs/minimal.js'
-import { weights } from '../../base/memory/text-cost.ts'
+import { weights } from '../../../core/base/memory/text-cost.ts'
 
 const familyBytes = 600
 const seriesBytes = 400

@@ -1,19 +1,19 @@
 // A Pushgateway's HTTP interface: pushes, the metrics to scrape, the API and a page. Source: pushgateway main.go,
 // handler/, api/v1.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
-import { writeFamilies } from '../../../protocols/exposition/write.ts'
-import { negotiate } from '../../../protocols/exposition/metric-format.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { MetricFamily, MetricsRegistry } from '../../../core/base/metrics.ts'
+import { writeFamilies } from '../../../../protocols/exposition/write.ts'
+import { negotiate } from '../../../../protocols/exposition/metric-format.ts'
 import {
   escapeFamily,
   readPushedText,
   writePushedProtobuf,
   writePushedText,
   type PushedFamily,
-} from '../../../protocols/exposition/families.ts'
-import { labelsFromObject } from '../../model/labels.ts'
-import type { Scope } from '../../model/scope.ts'
+} from '../../../../protocols/exposition/families.ts'
+import { labelsFromObject } from '../../../core/model/labels.ts'
+import type { Scope } from '../../../core/model/scope.ts'
 import { preflightRoute } from '../edge/cross-origin.ts'
 import { plain, plainError, success, type ApiResponse } from '../edge/envelope.ts'
 import type { ApiRequest, Route, Surface } from '../edge/routes.ts'

@@ -8,9 +8,9 @@ import type {
   DashboardSettings,
   DraftRequest,
   EditedPanel,
-} from '../../../protocols/http/dashboard-edits.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
+} from '../../../../protocols/http/dashboard-edits.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
 import { documentsOf, withoutBom } from '../documents.ts'
 import { recordOf, textOf, type Json } from '../json.ts'
 import { ClassicFormat } from './classic-format.ts'

@@ -2,8 +2,8 @@
 // of keys, the spelling of numbers and strings, whitespace, and a byte order mark. New parts get the text's indentation
 // and line ends.
 import { createScanner, parseTree, type Node } from 'jsonc-parser'
-import { PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
 import type { Json } from '../json.ts'
 
 /** `indent` is one level of indentation; '' if the text is on a single line. */

@@ -2,10 +2,10 @@
 //
 // For `promhive try` and `promhive tool dashboards import`. A library panel is stored apart from the dashboards, which
 // refer to it by uid.
-import type { Remark } from '../../../protocols/http/trial.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import type { HttpClient } from '../../ports/http.ts'
+import type { Remark } from '../../../../protocols/http/trial.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
 import { jsonOrNull, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 
 /** The JSON has its folder and its library panels, so that it needs no other file. */

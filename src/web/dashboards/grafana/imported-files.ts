@@ -1,9 +1,9 @@
 // Saves dashboards from Grafana into a directory. A hidden file records what was written, so that a later import
 // replaces only the files that nobody has edited since. Files are named by uid, so that a dashboard keeps its file when
 // it is renamed or moved.
-import { utf8Bytes } from '../../base/bytes.ts'
-import { md5 } from '../../base/digests.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { md5 } from '../../../core/base/digests.ts'
+import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { jsonOrNull, recordOf } from '../json.ts'
 import type { FetchedDashboard } from './api.ts'
 

@@ -1,6 +1,6 @@
 // Builds built-in dashboards in the format of Grafana's files, so that they are drawn like all others, and Grafana can
 // open them.
-import { appendAll } from '../../base/append-all.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
 import type { Json } from '../json.ts'
 
 type Panel = Readonly<{

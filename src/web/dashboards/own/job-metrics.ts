@@ -1,5 +1,5 @@
 // What the dashboard of a job knows about its metrics, and the parts of expressions that all its panels use.
-import type { Metric } from '../../../protocols/http/metric-types.ts'
+import type { Metric } from '../../../../protocols/http/metric-types.ts'
 
 /** A label with more values would give more lines than a small graph can show. */
 export const labelValuesMax = 10

@@ -1,13 +1,13 @@
 // The first row of a job's dashboard: the rate, errors and duration of its requests, if the names of its metrics reveal
 // them.
-import type { Metric } from '../../../protocols/http/metric-types.ts'
+import type { Metric } from '../../../../protocols/http/metric-types.ts'
 import {
   countSuffix,
   durationSuffix,
   failures,
   failureWords,
   requestRank,
-} from '../../../protocols/http/request-metrics.ts'
+} from '../../../../protocols/http/request-metrics.ts'
 import { graph, type Row } from './build.ts'
 import { aggregated, isStatus, labelText, meanOf, quantileOf, rateOf, withLabels } from './job-metrics.ts'
 import type { JobMetrics, LabelledMetric } from './job-metrics.ts'

@@ -1,6 +1,6 @@
 // Generates a dashboard for the metrics of any job: first its requests, then one graph for each metric, with a suitable
 // expression for its type and a line for each value of its small labels.
-import { mayBeTimestamp, metricsOf, type Metric } from '../../../protocols/http/metric-types.ts'
+import { mayBeTimestamp, metricsOf, type Metric } from '../../../../protocols/http/metric-types.ts'
 import type { Json } from '../json.ts'
 import { dashboard, type Row } from './build.ts'
 import {

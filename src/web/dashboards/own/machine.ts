@@ -1,5 +1,5 @@
 // A dashboard for a machine, from the metrics of node_exporter.
-import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
+import { diskFullness } from '../../../../protocols/http/disk-fullness.ts'
 import { dashboard, gauge, graph, opposite, stack, stat } from './build.ts'
 
 const of = 'instance="$instance"'

@@ -1,8 +1,8 @@
-// The transformations and options that src/ui/dashboard/transformations/ supports.
+// The transformations and options that src/web/ui/dashboard/transformations/ supports.
 //
 // Each option has a rule for its supported values (options.ts). Anything else gets a remark, which tells the viewer
 // what the panel does not show.
-import type { TransformationData } from '../../../protocols/http/dashboards.ts'
+import type { TransformationData } from '../../../../protocols/http/dashboards.ts'
 import { recordOf, textOf, type Json } from '../json.ts'
 import { any, anything, dateFormat, off, oneOf, reducer, unsupported, type Rules } from './options.ts'
 

@@ -1,7 +1,7 @@
 // Interprets two responses of an Alertmanager for the pages that show alerts: its groups of alerts, and its history.
 // The history lists decisions, the newest first. Each says what happened to a group's notification, such as `sent` or
 // `failed`.
-import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
+import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { Parameters } from '../server/api.ts'
 import { equalMatchers, selectorText } from './matchers.ts'
 import type { LabelSet } from '../text.ts'

@@ -1,7 +1,7 @@
 // The decisions of an Alertmanager, one in each row: who was notified, who was not, and why.
 import { BellOff, CheckCheck, Inbox, MailX, Send, type IconNode } from 'lucide'
-import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
-import type { DecisionResponse } from '../../../protocols/http/decision-responses.ts'
+import { parseAcknowledgementComment } from '../../../../protocols/http/acknowledgements.ts'
+import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import { Labels } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State, type StateKind } from '../design/state.tsx'

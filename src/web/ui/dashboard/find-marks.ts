@@ -3,8 +3,8 @@
 //
 // A mark is an event that graphs draw over their lines. "The record" is the server's list of incidents, each of which
 // is one occurrence of an alert.
-import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
-import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
+import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'
 import { incidentsApi, inSeconds } from '../incidents/incident-text.ts'
 import { callApi, gapsIn, messageOf } from '../server/api.ts'

@@ -2,7 +2,7 @@
 // are cancelled.
 import { callApi, type Parameters } from '../server/api.ts'
 import type { PanelRequest } from './queries.ts'
-import type { ExemplarsData, QueryData } from '../../../protocols/http/prometheus-responses.ts'
+import type { ExemplarsData, QueryData } from '../../../../protocols/http/prometheus-responses.ts'
 
 export type QueryResponse<T = QueryData> = Readonly<{ data: T; warnings: readonly string[] }>
 

@@ -1,8 +1,8 @@
 // Messages within a page: errors, warnings and information.
 import { CircleAlert, CircleCheck, Info, TriangleAlert } from 'lucide'
 import type { ComponentChildren } from 'preact'
-import { manualLink } from '../../../protocols/http/manual.ts'
-import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
+import { manualLink } from '../../../../protocols/http/manual.ts'
+import type { ManualTopic } from '../../../../protocols/http/manual-topics.ts'
 import { unreachable } from '../server/api.ts'
 import { classes } from './classes.ts'
 import { Icon } from './icon.tsx'

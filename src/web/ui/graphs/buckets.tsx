@@ -1,6 +1,6 @@
 // Draws a native histogram, with a bar for each bucket.
 import { bucketsOf } from './histograms.ts'
-import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
+import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { Summary } from '../design/disclosure.tsx'
 import { seriesText } from '../text.ts'
 import styles from './graph-buckets.module.css'

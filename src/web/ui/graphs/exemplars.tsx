@@ -1,5 +1,5 @@
 // Shows exemplars: single events that belong to samples, such as the trace of a slow request.
-import type { ExemplarsData } from '../../../protocols/http/prometheus-responses.ts'
+import type { ExemplarsData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { Answered } from '../pages/query/query-answers.ts'
 import { storesExemplars, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'

@@ -1,6 +1,6 @@
 // Minimum and maximum of lists of any length. `Math.min(...numbers)` would put every number on the call stack, which
 // overflows at some 100,000 numbers. The web application imports nothing of the server, so it cannot use
-// src/base/extremes.ts.
+// src/core/base/extremes.ts.
 
 /** Like `Math.min`: Infinity for an empty list, NaN if any number is NaN. */
 export function smallest(numbers: Iterable<number>): number {

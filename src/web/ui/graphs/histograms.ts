@@ -1,5 +1,5 @@
 // Prepares native histograms for drawing.
-import type { WireHistogram, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
+import type { WireHistogram, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { largest } from './extremes.ts'
 import { shortNumber } from '../text.ts'
 

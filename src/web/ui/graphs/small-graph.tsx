@@ -1,6 +1,6 @@
 // A small graph with its last value, for lists. Its data is requested when it comes into view.
 import { useMemo } from 'preact/hooks'
-import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useInView } from '../dashboard/in-view.ts'
 import { State } from '../design/state.tsx'
 import { callApi, gapsIn } from '../server/api.ts'

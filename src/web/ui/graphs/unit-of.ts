@@ -1,7 +1,7 @@
 // Derives the unit of an expression's values from the names of its metrics, which end with it by Prometheus'
 // conventions. Units have Grafana's names.
-import { mayBeTimestamp } from '../../../protocols/http/metric-types.ts'
-import type { QueryPart } from '../../../protocols/http/query-parts.ts'
+import { mayBeTimestamp } from '../../../../protocols/http/metric-types.ts'
+import type { QueryPart } from '../../../../protocols/http/query-parts.ts'
 
 /** `isRate`: the unit is per second. `''`: a number without a unit. */
 type Unit = Readonly<{ of: string; isRate: boolean }>

@@ -1,5 +1,5 @@
 // Finds the unit for a graph. The server parses its expressions.
-import type { QueryParts } from '../../../protocols/http/query-parts.ts'
+import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { callApi } from '../server/api.ts'
 import { loadUnits } from './values.ts'
 import { useLoad } from '../server/load.ts'

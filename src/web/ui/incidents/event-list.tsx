@@ -16,8 +16,8 @@ import {
   UserCheck,
 } from 'lucide'
 import { useState } from 'preact/hooks'
-import { eventText, type TimelineRow } from '../../../protocols/http/incident-text.ts'
-import type { Incident, IncidentEvent } from '../../../protocols/http/incidents.ts'
+import { eventText, type TimelineRow } from '../../../../protocols/http/incident-text.ts'
+import type { Incident, IncidentEvent } from '../../../../protocols/http/incidents.ts'
 import { levelOf as severityOf } from '../alerts/severity.ts'
 import { Button } from '../design/button.tsx'
 import { Icon } from '../design/icon.tsx'

@@ -1,9 +1,9 @@
 // A graph of an alert's expression and the threshold it is compared with. The times when it was pending or firing are
 // from the record.
 import { useMemo, useState } from 'preact/hooks'
-import { incidentStates, type IncidentList } from '../../../protocols/http/incidents.ts'
-import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
-import type { QueryParts } from '../../../protocols/http/query-parts.ts'
+import { incidentStates, type IncidentList } from '../../../../protocols/http/incidents.ts'
+import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { columnsOf } from '../graphs/columns.ts'
 import { smallest } from '../graphs/extremes.ts'
 import { Plot, type Shade } from '../graphs/plot.tsx'

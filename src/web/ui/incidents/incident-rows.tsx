@@ -1,6 +1,6 @@
 // A list of incidents, each with its state, time, length and who knew about it.
 import { BellOff, Send, UserCheck, type IconNode } from 'lucide'
-import type { ListedIncident } from '../../../protocols/http/incidents.ts'
+import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { levelOf } from '../alerts/severity.ts'
 import { Icon } from '../design/icon.tsx'
 import { Labels } from '../design/labels.tsx'

@@ -1,6 +1,6 @@
 // Links to incidents, and their states and times in words.
-import type { Format } from '../../../protocols/http/incident-text.ts'
-import { incidentsPath, type ListedIncident } from '../../../protocols/http/incidents.ts'
+import type { Format } from '../../../../protocols/http/incident-text.ts'
+import { incidentsPath, type ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { levelOf } from '../alerts/severity.ts'
 import { nowMs } from '../server/clock.ts'
 import { chosenZone, durationText, seriesText, timeText, type LabelSet } from '../text.ts'

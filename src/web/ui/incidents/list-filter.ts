@@ -1,5 +1,5 @@
 // Converts the address of the list of incidents to the filter of the API.
-import { incidentStates } from '../../../protocols/http/incidents.ts'
+import { incidentStates } from '../../../../protocols/http/incidents.ts'
 import { escapedRegex, matchersText, readMatchers } from '../alerts/matchers.ts'
 import { readDuration } from '../text.ts'
 import type { ResolvedRange, TimeRange } from '../time/range.ts'

@@ -2,8 +2,8 @@
 //
 // The subject is that incident. An event is related to it if it concerns the same machine or pod; if the alert names
 // neither, the same namespace or job.
-import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
-import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
+import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { escapedRegex } from '../alerts/matchers.ts'
 import { smallest } from '../graphs/extremes.ts'
 import { callApi, gapsIn, type Parameters } from '../server/api.ts'
@@ -18,7 +18,7 @@ import {
   isRelated,
   targetEvents,
   type NearbyEvent,
-} from '../../../protocols/http/target-events.ts'
+} from '../../../../protocols/http/target-events.ts'
 
 /** Both lists have the oldest event first. `notes` say what was left out, and `gaps` are the server's warnings. */
 export type Nearby = Readonly<{

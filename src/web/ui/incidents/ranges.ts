@@ -1,5 +1,5 @@
 // Time ranges of the pages of incidents.
-import { nightHours } from '../../../protocols/http/incidents.ts'
+import { nightHours } from '../../../../protocols/http/incidents.ts'
 import { timeText } from '../text.ts'
 import type { Range } from './incident-text.ts'
 import type { TimeRange } from '../time/range.ts'

@@ -1,8 +1,8 @@
 // The rules that paged most, at night, or for a short time, each with a link to its backtest.
 import { FlaskConical } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import { shortIncidentMs, type IncidentSummary } from '../../../protocols/http/incidents.ts'
-import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
+import { shortIncidentMs, type IncidentSummary } from '../../../../protocols/http/incidents.ts'
+import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { draftOfRule } from '../pages/draft/draft-rule.ts'
 import { Button, LinkButton } from '../design/button.tsx'
 import { useApi } from '../server/load.ts'

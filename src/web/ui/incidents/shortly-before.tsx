@@ -1,7 +1,7 @@
 // Events in the half hour before an incident: restarts, deployments, failed targets, reloaded configurations, and other
 // alerts.
-import type { ListedIncident } from '../../../protocols/http/incidents.ts'
-import { rangeBefore, type NearbyEvent } from '../../../protocols/http/target-events.ts'
+import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
+import { rangeBefore, type NearbyEvent } from '../../../../protocols/http/target-events.ts'
 import { EventList } from './event-list.tsx'
 import { useNearby } from './nearby-events.ts'
 import styles from './incident-timeline.module.css'

@@ -1,9 +1,9 @@
 // The timeline of an incident, which is one occurrence of an alert. It merges the events that the server has recorded
 // for the incident with related ones, such as restarts on the same machine. Unrelated events of that time are listed
 // last.
-import { markdownOf, shortenedTimelineNote } from '../../../protocols/http/incident-text.ts'
-import type { Incident } from '../../../protocols/http/incidents.ts'
-import { isSameEvent, rangesAround } from '../../../protocols/http/target-events.ts'
+import { markdownOf, shortenedTimelineNote } from '../../../../protocols/http/incident-text.ts'
+import type { Incident } from '../../../../protocols/http/incidents.ts'
+import { isSameEvent, rangesAround } from '../../../../protocols/http/target-events.ts'
 import { CopyButton } from '../parts/copy-button.tsx'
 import { hasAlertmanager, showsAlertmanager, useFlags } from '../server/flags.ts'
 import { timeText } from '../text.ts'

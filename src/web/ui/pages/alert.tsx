@@ -3,8 +3,8 @@
 // knows that time, but not the id. `__from` and `__to` are the range of the graph.
 import { Bell, History } from 'lucide'
 import { useEffect } from 'preact/hooks'
-import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
-import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
+import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'

@@ -4,10 +4,10 @@
 // The alerts come from the rules. `known` has the alerts and silences of the embedded Alertmanager, and `history` its
 // notifications.
 import { BellPlus, CircleCheck, CircleDashed, SearchX } from 'lucide'
-import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
 import { useChoices, useParameter } from '../navigation/address.ts'
-import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
+import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import { deliveries, lostMessages, notificationTimes } from '../alerts/alerts-of-alertmanager.ts'
 import { useKnown } from '../alerts/use-known.ts'
 import { isTenant } from '../server/caller.ts'

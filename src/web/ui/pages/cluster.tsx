@@ -4,14 +4,14 @@
 // The API calls the replication factor `copies`, and a partitioned node `cutOff`. A shard is `lost` here if it has no
 // live in-sync replica, and `short` if it has too few.
 import { Hexagon } from 'lucide'
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import { currentNodes } from '../../../../protocols/http/node-states.ts'
 import {
   natsFullText,
   troubledNatsServers,
   type ClusterStatus,
   type ReplicaStatus,
-} from '../../../protocols/http/cluster-responses.ts'
+} from '../../../../protocols/http/cluster-responses.ts'
 import { Empty } from '../design/empty.tsx'
 import { Notice } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'

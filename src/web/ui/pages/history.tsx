@@ -1,6 +1,6 @@
 // /history: each server's blocks in the bucket, with time ranges and resolutions, waiting uploads, and problems.
 import { Archive } from 'lucide'
-import type { HistoryGroup, HistoryOverview } from '../../../protocols/http/history-responses.ts'
+import type { HistoryGroup, HistoryOverview } from '../../../../protocols/http/history-responses.ts'
 import { hasHistory, isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { List } from '../design/list.tsx'

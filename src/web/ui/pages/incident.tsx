@@ -1,8 +1,8 @@
 // /incident?id=…: the permanent page of an incident, as it was recorded. `from` and `to` are the range of its graph.
 import { History } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
-import type { Incident } from '../../../protocols/http/incidents.ts'
-import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { Incident } from '../../../../protocols/http/incidents.ts'
+import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Suppression } from '../alerts/alert-row.tsx'
 import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useKnown } from '../alerts/use-known.ts'

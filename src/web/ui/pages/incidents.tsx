@@ -7,7 +7,7 @@ import {
   type IncidentCounts,
   type IncidentList,
   type IncidentSummary,
-} from '../../../protocols/http/incidents.ts'
+} from '../../../../protocols/http/incidents.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Choice, Filter } from '../design/choices.tsx'
 import { classes } from '../design/classes.ts'

@@ -1,7 +1,7 @@
 // /manual: the manual of this version. `page` names one of its pages, and `search` searches all of them.
 import { List } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
-import { contentsPage, type ManualContents } from '../../../protocols/http/manual.ts'
+import { contentsPage, type ManualContents } from '../../../../protocols/http/manual.ts'
 import { Button } from '../design/button.tsx'
 import { useAddress, useParameter } from '../navigation/address.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'

@@ -1,6 +1,6 @@
 // /monitors: the state of prometheus-operator's resources. Rejected ones come first, with the reason.
 import { ScanEye, SearchX } from 'lucide'
-import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
+import type { MonitorsStatus } from '../../../../protocols/http/monitor-responses.ts'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import { ApiFailure, callApi } from '../server/api.ts'
 import { useLoad } from '../server/load.ts'

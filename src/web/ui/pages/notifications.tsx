@@ -2,7 +2,7 @@
 // sent, suppressed or lost.
 import { BellOff, CircleCheck, X } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
+import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import {
   deliveries,
   fateOf,

@@ -2,7 +2,7 @@
 // tenant.
 import { Save, Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
-import type { SavedRoutesData, SavedRoutesParts } from '../../../protocols/http/saved-routes.ts'
+import type { SavedRoutesData, SavedRoutesParts } from '../../../../protocols/http/saved-routes.ts'
 import { useParameter } from '../navigation/address.ts'
 import { messageOf } from '../server/api.ts'
 import { exchange } from '../server/changes.ts'

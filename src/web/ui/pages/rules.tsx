@@ -3,8 +3,8 @@
 // A rule is broken if its evaluation fails, or if a metric that it needs has vanished from a target that is up. A saved
 // group was created through the UI or API, not in a rule file.
 import { FolderPlus, ListChecks, Plus, SearchX } from 'lucide'
-import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
-import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
+import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { SavedGroupData } from '../../../../protocols/http/saved-rules.ts'
 import { shownMax } from '../browser/settings.ts'
 import { LinkButton } from '../design/button.tsx'
 import { Chips, Filter, stateChips } from '../design/choices.tsx'

@@ -1,7 +1,7 @@
 // /service-discovery: discovered targets by scrape pool, their labels after relabeling, and the rules that dropped
 // targets.
 import { Radar, SearchX } from 'lucide'
-import type { DiscoveredCounts, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
+import type { DiscoveredCounts, TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { Chips, Filter } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'
 import { PageHeader } from '../design/page-header.tsx'

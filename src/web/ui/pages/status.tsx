@@ -1,8 +1,8 @@
 // /status: information about this server, its running queries and its slowest ones.
 import { AppWindow, CircleStop } from 'lucide'
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
-import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import type { BuildInfoData, RuntimeInfoData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { QueriesOfServer, QueryOfServer } from '../../../../protocols/http/query-parts.ts'
 import { Button } from '../design/button.tsx'
 import { List } from '../design/list.tsx'
 import { Notice, Problem } from '../design/notice.tsx'

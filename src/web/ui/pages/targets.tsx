@@ -1,7 +1,7 @@
 // /targets: the health of all targets, errors grouped by reason, then all pools with their targets.
 // The server filters and counts targets, because there may be a hundred thousand.
 import { Crosshair, SearchX } from 'lucide'
-import type { TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
+import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Filter } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'

@@ -1,7 +1,7 @@
 // /trial: the report of `promhive try`, which runs Promhive beside a Prometheus and compares the two. Each comparison
 // has a verdict. The verdict `version` is a difference that an upgrade of that Prometheus would also bring.
-import { manualLink } from '../../../protocols/http/manual.ts'
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
+import { manualLink } from '../../../../protocols/http/manual.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import {
   costRows,
   listsOf,
@@ -14,7 +14,7 @@ import {
   withVerdict,
   type TrialReport,
   type Verdict,
-} from '../../../protocols/http/trial.ts'
+} from '../../../../protocols/http/trial.ts'
 import { Notice } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'

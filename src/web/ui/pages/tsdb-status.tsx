@@ -2,8 +2,8 @@
 // those of a job, a metric or a label.
 import { ChevronRight } from 'lucide'
 import { Fragment } from 'preact'
-import type { GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
-import type { TsdbStatusData } from '../../../protocols/http/prometheus-responses.ts'
+import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
+import type { TsdbStatusData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useAddress, useParameter } from '../navigation/address.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'

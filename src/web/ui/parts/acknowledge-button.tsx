@@ -2,7 +2,7 @@
 // see it.
 import { Undo2, UserCheck } from 'lucide'
 import { useState } from 'preact/hooks'
-import { acknowledgementPath } from '../../../protocols/http/acknowledgements.ts'
+import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { serves } from '../navigation/address.ts'
 import { useLater } from '../navigation/later.ts'

@@ -5,7 +5,7 @@ import {
   acknowledgementPath,
   type AcknowledgementRequest,
   type AcknowledgementResponse,
-} from '../../../protocols/http/acknowledgements.ts'
+} from '../../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { remember, remembered } from '../browser/remembered.ts'
 import { messageOf } from '../server/api.ts'

@@ -1,7 +1,7 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
-import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import { parseAcknowledgementComment } from '../../../../protocols/http/acknowledgements.ts'
+import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { clockText, countText, durationText, sinceText } from '../text.ts'
 import { State } from '../design/state.tsx'

@@ -1,6 +1,6 @@
 // Shows the memory budget of this node, and the limits of its series with what they have refused.
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../../protocols/http/limit-responses.ts'
 import { scrollIfLinked } from '../navigation/links.ts'
 import { useApi } from '../server/load.ts'
 import { agoText, countText, durationText, quoted } from '../text.ts'

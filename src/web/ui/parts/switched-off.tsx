@@ -1,6 +1,6 @@
 // Names the flag that a feature needs, to users who would have the right to use it.
-import { manualLink } from '../../../protocols/http/manual.ts'
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
+import { manualLink } from '../../../../protocols/http/manual.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import { may } from '../server/caller.ts'
 import { useFlags } from '../server/flags.ts'
 import { isTrial } from '../navigation/address.ts'

@@ -1,5 +1,5 @@
 // Lets a member of several tenants choose the one that something new belongs to.
-import type { Right } from '../../../protocols/http/caller.ts'
+import type { Right } from '../../../../protocols/http/caller.ts'
 import { tenantsWith } from '../server/caller.ts'
 import { Choice } from '../design/choices.tsx'
 

@@ -1,6 +1,6 @@
 // Sections of service discovery that fail.
-import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import type { DiscoveryTroublesData } from '../../../protocols/http/prometheus-responses.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import type { DiscoveryTroublesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Notice } from '../design/notice.tsx'
 import { agoText, sentence } from '../text.ts'
 

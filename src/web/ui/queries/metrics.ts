@@ -1,5 +1,5 @@
 // A useful expression for each type of metric.
-import type { Metric } from '../../../protocols/http/metric-types.ts'
+import type { Metric } from '../../../../protocols/http/metric-types.ts'
 import { matcherText, type Matcher } from '../alerts/matchers.ts'
 
 /**

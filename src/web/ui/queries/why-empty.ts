@@ -1,5 +1,5 @@
 // Requests the server's explanation of an empty result.
-import { diagnosisPath, type QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
+import { diagnosisPath, type QueryDiagnosis } from '../../../../protocols/http/diagnosis.ts'
 import { callApi, messageOf } from '../server/api.ts'
 import { capitalized, clockText } from '../text.ts'
 

@@ -1,5 +1,5 @@
 // Who is signed in. The server writes this into the page if it has an access file, and checks every request itself.
-import type { CallerData, Right } from '../../../protocols/http/caller.ts'
+import type { CallerData, Right } from '../../../../protocols/http/caller.ts'
 
 /** Null if the server has no access file. */
 export const caller = JSON.parse(globalThis.document?.documentElement.dataset['caller'] ?? 'null') as CallerData | null

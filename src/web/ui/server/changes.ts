@@ -1,5 +1,5 @@
 // Requests that change something on the server.
-import { ownPageHeader } from '../../../protocols/http/own-page.ts'
+import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 import { ApiFailure, errorMessageOf, read, type Envelope } from './api.ts'
 
 /** Asks the server to change something. The result is '' if the response is empty. */

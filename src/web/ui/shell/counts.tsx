@@ -2,7 +2,7 @@
 // them.
 import { Globe, type IconNode } from 'lucide'
 import { serves } from '../navigation/address.ts'
-import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
+import type { AlertCounts } from '../../../../protocols/http/prometheus-responses.ts'
 import { isReliable, type LoadedApi, useApiState } from '../server/load.ts'
 import { levelOf } from '../alerts/severity.ts'
 import { countText } from '../text.ts'

@@ -2,7 +2,7 @@
 import { Menu, PanelLeft, Search, Settings2, SquareTerminal, X } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { Page } from '../../../protocols/http/pages.ts'
+import type { Page } from '../../../../protocols/http/pages.ts'
 import { remember, remembered } from '../browser/remembered.ts'
 import { Button } from '../design/button.tsx'
 import { Icon } from '../design/icon.tsx'

@@ -1,6 +1,6 @@
 // Messages about the server: its own notices, the progress of its start, and that it cannot be reached.
 import { useEffect } from 'preact/hooks'
-import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
+import type { ManualTopic } from '../../../../protocols/http/manual-topics.ts'
 import { useApi, useApiState } from '../server/load.ts'
 import { unreachable } from '../server/api.ts'
 import { late } from '../server/loader.ts'

@@ -1,16 +1,23 @@
 // Acknowledgements and resolutions of silenced alerts in whole Alertmanagers, in virtual time.
 import { describe, expect, it } from 'vitest'
-import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
-import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
-import { acknowledgementDraft, acknowledgementOf, silencesOf } from '../../../src/alerting/muting/acknowledgements.ts'
-import { notifiedHashes } from '../../../src/alerting/notifying/decide.ts'
-import { snapshotOf } from '../../../src/alerting/notifying/group-snapshot.ts'
-import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { momentOf } from '../../../src/model/moment.ts'
-import { hiveOf } from '../../support/alertmanager/embedded-hive.ts'
-import { draft } from '../../support/alertmanager/shared-state.ts'
+import {
+  parseAcknowledgementComment,
+  printAcknowledgementComment,
+} from '../../../../protocols/http/acknowledgements.ts'
+import { AlertIdentity } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import {
+  acknowledgementDraft,
+  acknowledgementOf,
+  silencesOf,
+} from '../../../../src/alerting/alertmanager/muting/acknowledgements.ts'
+import { notifiedHashes } from '../../../../src/alerting/alertmanager/notifying/decide.ts'
+import { snapshotOf } from '../../../../src/alerting/alertmanager/notifying/group-snapshot.ts'
+import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { equals } from '../../../../src/core/model/matcher.ts'
+import { momentOf } from '../../../../src/core/model/moment.ts'
+import { hiveOf } from '../../../support/alertmanager/embedded-hive.ts'
+import { draft } from '../../../support/alertmanager/shared-state.ts'
 
 const minuteMs = 60_000
 /** `a` is an alert of the host a, and `a+` one with a further label. */

@@ -1,7 +1,7 @@
 // How updates of an alert are merged, ordered and limited. Alerts last from 100 to 200 and were updated at 150 by
 // default.
 import { describe, expect, it } from 'vitest'
-import { AlertStore } from '../../../src/alerting/alerts/alert-store.ts'
+import { AlertStore } from '../../../../src/alerting/alertmanager/alerts/alert-store.ts'
 import {
   AlertIdentity,
   compareAlerts,
@@ -9,11 +9,11 @@ import {
   isHeld,
   latestStartMs,
   mergeAlert,
-} from '../../../src/alerting/alerts/alert.ts'
-import { afterClockStep, ClockSteps } from '../../../src/alerting/alerts/clock-steps.ts'
-import { isNewer, maySweep, nextVersion } from '../../../src/alerting/alerts/versions.ts'
-import { xxhash64 } from '../../../src/base/xxhash64.ts'
-import { momentOf } from '../../../src/model/moment.ts'
+} from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { afterClockStep, ClockSteps } from '../../../../src/alerting/alertmanager/alerts/clock-steps.ts'
+import { isNewer, maySweep, nextVersion } from '../../../../src/alerting/alertmanager/alerts/versions.ts'
+import { xxhash64 } from '../../../../src/core/base/xxhash64.ts'
+import { momentOf } from '../../../../src/core/model/moment.ts'
 
 const hour = 3_600_000
 const alertOf = ({ labels = ['alertname', 'A'], start = 100, end = 200, ...rest } = {}) => ({

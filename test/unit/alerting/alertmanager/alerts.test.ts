@@ -1,11 +1,16 @@
 import { expect, it } from 'vitest'
-import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { decodeAlert, encodeAlerts } from '../../../src/alerting/alerts/alert-encoding.ts'
-import { AlertStore } from '../../../src/alerting/alerts/alert-store.ts'
-import { AlertIdentity, compareAlerts, mergeAlert, type Alert } from '../../../src/alerting/alerts/alert.ts'
-import { checkAlert, completeAlert } from '../../../src/alerting/alerts/posted-alert.ts'
-import { labelsFromObject, type Labels } from '../../../src/model/labels.ts'
-import { momentOf } from '../../../src/model/moment.ts'
+import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
+import { decodeAlert, encodeAlerts } from '../../../../src/alerting/alertmanager/alerts/alert-encoding.ts'
+import { AlertStore } from '../../../../src/alerting/alertmanager/alerts/alert-store.ts'
+import {
+  AlertIdentity,
+  compareAlerts,
+  mergeAlert,
+  type Alert,
+} from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { checkAlert, completeAlert } from '../../../../src/alerting/alertmanager/alerts/posted-alert.ts'
+import { labelsFromObject, type Labels } from '../../../../src/core/model/labels.ts'
+import { momentOf } from '../../../../src/core/model/moment.ts'
 
 const minute = 60_000
 const identity = new AlertIdentity(labelsFromObject({ alertname: 'A' }))

@@ -1,11 +1,11 @@
 // Services whose answer is late, cut short or unreadable, over real sockets. What they took must not be sent again.
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { afterAll, expect, it } from 'vitest'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
-import { notification } from '../../support/alertmanager/notification.ts'
-import { receiversOf } from '../../support/alertmanager/receiver.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { nodeClock } from '../../../../src/core/ports/node/clock.ts'
+import { nodeHttp } from '../../../../src/core/ports/node/http/http.ts'
+import { notification } from '../../../support/alertmanager/notification.ts'
+import { receiversOf } from '../../../support/alertmanager/receiver.ts'
 
 const ends: (() => unknown)[] = []
 afterAll(() => Promise.all(ends.map((end) => end())))

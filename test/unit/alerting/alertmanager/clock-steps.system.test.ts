@@ -1,6 +1,6 @@
 // A step of the wall clock causes no lost, duplicate or falsely resolved page.
 import { describe, expect, it } from 'vitest'
-import { configOf, firing, hiveOf, resolved } from '../../support/alertmanager/embedded-hive.ts'
+import { configOf, firing, hiveOf, resolved } from '../../../support/alertmanager/embedded-hive.ts'
 
 const minuteMs = 60_000
 const dayMs = 86_400_000

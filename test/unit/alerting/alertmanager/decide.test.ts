@@ -1,7 +1,7 @@
 // What a receiver is notified of next: rows of what the notification log says, the alerts at the first look, and the
 // alerts now.
 import { expect, it } from 'vitest'
-import { decide } from '../../../src/alerting/notifying/decide.ts'
+import { decide } from '../../../../src/alerting/alertmanager/notifying/decide.ts'
 
 const atMs = 1_000_000
 /** Alerts by number: positive ones fire, negative ones have ended. */

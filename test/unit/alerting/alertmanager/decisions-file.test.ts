@@ -1,11 +1,15 @@
 // "Who was told" survives a restart of an Alertmanager.
 import { expect, it } from 'vitest'
-import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
-import { Decisions } from '../../../src/alerting/notifying/decisions.ts'
-import { DecisionsFile, decodeDecisions, encodeDecisions } from '../../../src/alerting/notifying/decisions-file.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { AlertIdentity } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { Decisions } from '../../../../src/alerting/alertmanager/notifying/decisions.ts'
+import {
+  DecisionsFile,
+  decodeDecisions,
+  encodeDecisions,
+} from '../../../../src/alerting/alertmanager/notifying/decisions-file.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
 
 const down = (instance) => new AlertIdentity(['alertname', 'Down', 'instance', instance])
 

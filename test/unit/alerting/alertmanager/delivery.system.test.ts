@@ -1,15 +1,15 @@
 // A page gets through: whole Alertmanagers notify mocks that apply the rules of their services.
 import { describe, expect, it } from 'vitest'
-import { integrationNames } from '../../../src/alerting/receivers/open.ts'
-import { scopedDecisions } from '../../../src/api/alertmanager/scoped-backend.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { Scope } from '../../../src/model/scope.ts'
-import type { Mail, OutgoingMail } from '../../../src/ports/mail.ts'
-import { notification, notifiedAlert } from '../../support/alertmanager/notification.ts'
-import { receiversOf, serviceWorld, settled } from '../../support/alertmanager/receiver.ts'
-import { serviceRig, type ServiceName } from '../../support/alertmanager/service-rig.ts'
-import { services, slack } from '../../support/alertmanager/services.ts'
+import { integrationNames } from '../../../../src/alerting/alertmanager/receivers/open.ts'
+import { scopedDecisions } from '../../../../src/web/api/alertmanager/scoped-backend.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { Scope } from '../../../../src/core/model/scope.ts'
+import type { Mail, OutgoingMail } from '../../../../src/core/ports/mail.ts'
+import { notification, notifiedAlert } from '../../../support/alertmanager/notification.ts'
+import { receiversOf, serviceWorld, settled } from '../../../support/alertmanager/receiver.ts'
+import { serviceRig, type ServiceName } from '../../../support/alertmanager/service-rig.ts'
+import { services, slack } from '../../../support/alertmanager/services.ts'
 
 type Rig = Awaited<ReturnType<typeof serviceRig>>
 const names = Object.keys(services) as ServiceName[]

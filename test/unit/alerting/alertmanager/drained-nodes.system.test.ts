@@ -1,6 +1,6 @@
 // The alerts of a node that was drained never fire again, because the others have forgotten their resolutions.
 import { expect, it } from 'vitest'
-import { firing, hiveOf, resolved } from '../../support/alertmanager/embedded-hive.ts'
+import { firing, hiveOf, resolved } from '../../../support/alertmanager/embedded-hive.ts'
 
 /** Node 0 freezes while an alert fires and is drained. The alert ends, and two hours pass. */
 async function frozen() {

@@ -1,15 +1,15 @@
 // The file and the versions of an embedded Alertmanager's alerts.
 import { expect, it, vi } from 'vitest'
-import { encodeAlerts } from '../../../src/alerting/alerts/alert-encoding.ts'
-import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
-import { DurableAlerts } from '../../../src/alerting/alerts/durable-alerts.ts'
-import { isNewer, maySweep, nextVersion } from '../../../src/alerting/alerts/versions.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { momentOf } from '../../../src/model/moment.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
+import { encodeAlerts } from '../../../../src/alerting/alertmanager/alerts/alert-encoding.ts'
+import { AlertIdentity } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { DurableAlerts } from '../../../../src/alerting/alertmanager/alerts/durable-alerts.ts'
+import { isNewer, maySweep, nextVersion } from '../../../../src/alerting/alertmanager/alerts/versions.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { momentOf } from '../../../../src/core/model/moment.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
 
 const alertOf = (updatedAtMs, endsAtMs, more = {}) => ({
   identity: new AlertIdentity(['alertname', 'Down']),

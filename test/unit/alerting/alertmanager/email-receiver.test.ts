@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import type { Notification, SendResult } from '../../../src/alerting/notification.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import type { MailServer, OutgoingMail } from '../../../src/ports/mail.ts'
-import { notification } from '../../support/alertmanager/notification.ts'
-import { receiversOf, serviceWorld } from '../../support/alertmanager/receiver.ts'
+import type { Notification, SendResult } from '../../../../src/alerting/alertmanager/notification.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import type { MailServer, OutgoingMail } from '../../../../src/core/ports/mail.ts'
+import { notification } from '../../../support/alertmanager/notification.ts'
+import { receiversOf, serviceWorld } from '../../../support/alertmanager/receiver.ts'
 
 const global = {
   smtp_smarthost: 'mail:465',

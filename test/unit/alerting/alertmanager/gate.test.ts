@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { Gate } from '../../../src/alerting/notifying/gate.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
+import { Gate } from '../../../../src/alerting/alertmanager/notifying/gate.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
 
 /** So many that want to enter at once; gives how many are inside. */
 function crowd(gate: Gate, size: number, untilMs = 60_000): { inside: () => number; refused: () => number } {

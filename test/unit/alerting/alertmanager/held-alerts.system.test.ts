@@ -1,9 +1,9 @@
 // Alerts that no sender confirms are neither resolved nor repeated, so a heartbeat stops.
 import { expect, it } from 'vitest'
-import { decodeAlert, encodeAlert } from '../../../src/alerting/alerts/alert-encoding.ts'
-import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
-import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { configOf, firing, hiveOf, resolved } from '../../support/alertmanager/embedded-hive.ts'
+import { decodeAlert, encodeAlert } from '../../../../src/alerting/alertmanager/alerts/alert-encoding.ts'
+import { AlertIdentity } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
+import { configOf, firing, hiveOf, resolved } from '../../../support/alertmanager/embedded-hive.ts'
 
 const config = configOf('', 'group_interval: 1m, repeat_interval: 50s')
 

@@ -1,6 +1,6 @@
 // The cluster of the embedded Alertmanagers of a hive.
 import { expect, it } from 'vitest'
-import { configOf, firing, hiveOf, resolved } from '../../support/alertmanager/embedded-hive.ts'
+import { configOf, firing, hiveOf, resolved } from '../../../support/alertmanager/embedded-hive.ts'
 
 it.each([5, 19])('pages once within three peer timeouts if the first %d of 20 nodes cannot', async (failing) => {
   const { nodes, pager, post, pagesWithin } = await hiveOf(20)

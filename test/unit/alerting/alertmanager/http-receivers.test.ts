@@ -1,10 +1,10 @@
 // What each integration sends over the wire, and what it makes of the answer.
 import { expect, it } from 'vitest'
-import type { Notification, SendResult } from '../../../src/alerting/notification.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { notification, notifiedAlert } from '../../support/alertmanager/notification.ts'
-import { receiversOf, serviceWorld, settled } from '../../support/alertmanager/receiver.ts'
-import type { Request, ServiceAnswer } from '../../support/alertmanager/receiver.ts'
+import type { Notification, SendResult } from '../../../../src/alerting/alertmanager/notification.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { notification, notifiedAlert } from '../../../support/alertmanager/notification.ts'
+import { receiversOf, serviceWorld, settled } from '../../../support/alertmanager/receiver.ts'
+import type { Request, ServiceAnswer } from '../../../support/alertmanager/receiver.ts'
 
 type More = { told?: Partial<Notification>; global?: object; files?: Record<string, string> }
 const hosts = [

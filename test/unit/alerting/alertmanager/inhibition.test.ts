@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { AlertIdentity, type Alert } from '../../../src/alerting/alerts/alert.ts'
-import { matchesAll, readMatchers } from '../../../src/alerting/matching/matchers.ts'
-import { Inhibitor, type InhibitRuleOptions } from '../../../src/alerting/muting/inhibition.ts'
-import { labelsFromObject, labelValue } from '../../../src/model/labels.ts'
-import { momentOf } from '../../../src/model/moment.ts'
+import { AlertIdentity, type Alert } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { matchesAll, readMatchers } from '../../../../src/alerting/alertmanager/matching/matchers.ts'
+import { Inhibitor, type InhibitRuleOptions } from '../../../../src/alerting/alertmanager/muting/inhibition.ts'
+import { labelsFromObject, labelValue } from '../../../../src/core/model/labels.ts'
+import { momentOf } from '../../../../src/core/model/moment.ts'
 
 const rule = (source: string, target: string, ...equal: string[]): InhibitRuleOptions => ({
   name: '',

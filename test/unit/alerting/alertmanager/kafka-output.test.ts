@@ -1,11 +1,11 @@
 // Batching and retries of events for Kafka. test/peers/kafka.test.ts has a real broker.
 import { expect, it } from 'vitest'
-import { KafkaOutput } from '../../../src/alerting/events/kafka-output.ts'
-import type { KafkaOutputOptions } from '../../../src/alerting/events/output.ts'
-import { utf8Text } from '../../../src/base/bytes.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import type { KafkaFailure, KafkaProducer } from '../../../src/ports/kafka.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { KafkaOutput } from '../../../../src/alerting/alertmanager/events/kafka-output.ts'
+import type { KafkaOutputOptions } from '../../../../src/alerting/alertmanager/events/output.ts'
+import { utf8Text } from '../../../../src/core/base/bytes.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import type { KafkaFailure, KafkaProducer } from '../../../../src/core/ports/kafka.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 const options: KafkaOutputOptions = {
   name: 'k',

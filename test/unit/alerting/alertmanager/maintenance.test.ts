@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { Maintenance } from '../../../src/alerting/maintenance.ts'
-import { stateMetrics } from '../../../src/alerting/state-metrics.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
+import { Maintenance } from '../../../../src/alerting/alertmanager/maintenance.ts'
+import { stateMetrics } from '../../../../src/alerting/alertmanager/state-metrics.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
 
 it.each([
   ['between two runs', 150, ['100 collect', '110 rewrite', '150 collect', '160 rewrite', '170 close', '170 done']],

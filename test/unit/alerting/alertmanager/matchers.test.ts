@@ -5,7 +5,7 @@ import {
   readMatchers,
   sortMatchers,
   type MatcherMode,
-} from '../../../src/alerting/matching/matchers.ts'
+} from '../../../../src/alerting/alertmanager/matching/matchers.ts'
 
 /** Text, then what it means in each mode: printed, or the problem behind a !. A single entry holds for all. */
 const rows: readonly (readonly [string, Partial<Record<MatcherMode, string>> | string])[] = [

@@ -1,13 +1,13 @@
 // The values of an Alertmanager's metrics.
 import { expect, it } from 'vitest'
-import { AlertmanagerMetrics } from '../../../actors/alertmanager/metrics.ts'
-import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
-import { failureReasons, fallbackReasons } from '../../../src/alerting/notification.ts'
-import { NotificationMetrics } from '../../../src/alerting/notifying/notification-metrics.ts'
-import { AlertGroup } from '../../../src/alerting/routing/alert-group.ts'
-import { storageProblems } from '../../../src/alerting/storage-problems.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { metricValues } from '../../support/observed.ts'
+import { AlertmanagerMetrics } from '../../../../actors/alertmanager/metrics.ts'
+import { AlertIdentity } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { failureReasons, fallbackReasons } from '../../../../src/alerting/alertmanager/notification.ts'
+import { NotificationMetrics } from '../../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
+import { AlertGroup } from '../../../../src/alerting/alertmanager/routing/alert-group.ts'
+import { storageProblems } from '../../../../src/alerting/alertmanager/storage-problems.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { metricValues } from '../../../support/observed.ts'
 
 const prefix = 'alertmanager_'
 

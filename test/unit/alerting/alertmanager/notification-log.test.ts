@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { hourMs, notification, openNotifications } from '../../support/alertmanager/shared-state.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { hourMs, notification, openNotifications } from '../../../support/alertmanager/shared-state.ts'
 
 const { receiver } = notification('')
 

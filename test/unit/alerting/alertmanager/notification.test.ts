@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { failureReasons, type Receiver } from '../../../src/alerting/notification.ts'
-import { NotificationMetrics } from '../../../src/alerting/notifying/notification-metrics.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { failureReasons, type Receiver } from '../../../../src/alerting/alertmanager/notification.ts'
+import { NotificationMetrics } from '../../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
 
 it("failures are counted under Alertmanager's reasons", () => {
   expect([...failureReasons].sort().join(' ')).toBe(

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { Inhibitor } from '../../../src/alerting/muting/inhibition.ts'
-import { TimeIntervals } from '../../../src/alerting/muting/time-intervals.ts'
-import { readMatchers } from '../../../src/alerting/matching/matchers.ts'
-import type { Silence } from '../../../src/alerting/shared-state.ts'
-import { labelValue, type Labels } from '../../../src/model/labels.ts'
-import { paging, peer, route } from '../../support/alertmanager/paging.ts'
-import { openNotifications } from '../../support/alertmanager/shared-state.ts'
+import { Inhibitor } from '../../../../src/alerting/alertmanager/muting/inhibition.ts'
+import { TimeIntervals } from '../../../../src/alerting/alertmanager/muting/time-intervals.ts'
+import { readMatchers } from '../../../../src/alerting/alertmanager/matching/matchers.ts'
+import type { Silence } from '../../../../src/alerting/alertmanager/shared-state.ts'
+import { labelValue, type Labels } from '../../../../src/core/model/labels.ts'
+import { paging, peer, route } from '../../../support/alertmanager/paging.ts'
+import { openNotifications } from '../../../support/alertmanager/shared-state.ts'
 
 it('a group is told of after group_wait, then with each group_interval that brings news, then after repeat_interval', async () => {
   const world = paging()

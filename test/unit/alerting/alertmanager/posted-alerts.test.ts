@@ -1,10 +1,10 @@
 // Posted alerts: the order of overlapping requests, and the forms of JSON that Alertmanager accepts.
 import { Readable } from 'node:stream'
 import { expect, it, onTestFinished } from 'vitest'
-import { alertRoutes } from '../../../src/api/alertmanager/alert-routes.ts'
-import { RequestMemory } from '../../../src/api/edge/request-memory.ts'
-import { momentOf } from '../../../src/model/moment.ts'
-import { startAlertmanager } from '../../support/alertmanager/alertmanager.ts'
+import { alertRoutes } from '../../../../src/web/api/alertmanager/alert-routes.ts'
+import { RequestMemory } from '../../../../src/web/api/edge/request-memory.ts'
+import { momentOf } from '../../../../src/core/model/moment.ts'
+import { startAlertmanager } from '../../../support/alertmanager/alertmanager.ts'
 
 async function start(routes = '[]', options = {}) {
   const rig = await startAlertmanager(

@@ -1,13 +1,13 @@
 // Whose alerts a route groups, a rule inhibits and a silence names.
 import { expect, it } from 'vitest'
-import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
-import { compileAlertMatcher } from '../../../src/alerting/matching/compile.ts'
-import { Inhibitor } from '../../../src/alerting/muting/inhibition.ts'
-import { ruleIndex } from '../../../src/alerting/muting/rule-index.ts'
-import { restrictedMark, routingOutline } from '../../../src/alerting/routing/outline.ts'
-import { effectiveRouting, isSavedRoute, mixingRoutes } from '../../../src/alerting/routing/tenancy.ts'
-import { tenantsKey } from '../../../src/alerting/silence-tenants.ts'
-import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import { AlertIdentity } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { compileAlertMatcher } from '../../../../src/alerting/alertmanager/matching/compile.ts'
+import { Inhibitor } from '../../../../src/alerting/alertmanager/muting/inhibition.ts'
+import { ruleIndex } from '../../../../src/alerting/alertmanager/muting/rule-index.ts'
+import { restrictedMark, routingOutline } from '../../../../src/alerting/alertmanager/routing/outline.ts'
+import { effectiveRouting, isSavedRoute, mixingRoutes } from '../../../../src/alerting/alertmanager/routing/tenancy.ts'
+import { tenantsKey } from '../../../../src/alerting/alertmanager/silence-tenants.ts'
+import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
 
 const matchersOf = (text) =>
   Array.from(text.matchAll(/(\w+)([=!~]+)(\S*)/g), ([, name, kind, value]) => ({ name, kind, value }))

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { lonePeer, silenceState } from '../../../src/alerting/shared-state.ts'
+import { lonePeer, silenceState } from '../../../../src/alerting/alertmanager/shared-state.ts'
 
 it('a silence is active from its start up to its end', () => {
   const silence = { startsAtMs: 10, endsAtMs: 20 }

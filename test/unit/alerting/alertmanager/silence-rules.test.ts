@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { checkDraft, mayChangeInPlace } from '../../../src/alerting/silence-rules.ts'
+import { checkDraft, mayChangeInPlace } from '../../../../src/alerting/alertmanager/silence-rules.ts'
 
 const matching = (kind, value, name = 'job') => ({ matcherSets: [[{ name, kind, value }]] })
 const silence = { ...matching('=', 'a'), startsAtMs: 10_500, endsAtMs: 20_000 }

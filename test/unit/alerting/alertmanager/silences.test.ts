@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
-import { loggedSilences } from '../../../src/alerting/logged-silences.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { equals, type Matcher } from '../../../src/model/matcher.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { isLong } from '../../support/long-tests.ts'
-import { draft, hourMs, openSilences } from '../../support/alertmanager/shared-state.ts'
+import { loggedSilences } from '../../../../src/alerting/alertmanager/logged-silences.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { equals, type Matcher } from '../../../../src/core/model/matcher.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { isLong } from '../../../support/long-tests.ts'
+import { draft, hourMs, openSilences } from '../../../support/alertmanager/shared-state.ts'
 
 const startMs = Date.parse('2026-01-01T00:00:00Z')
 const down = labelsFromObject({ alertname: 'Down', job: 'api' })

@@ -1,8 +1,8 @@
 // Notifications that are too long for their service, and failures that services report with status 200.
 import { expect, it } from 'vitest'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { notification, notifiedAlert } from '../../support/alertmanager/notification.ts'
-import { receiversOf, serviceWorld, settled } from '../../support/alertmanager/receiver.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { notification, notifiedAlert } from '../../../support/alertmanager/notification.ts'
+import { receiversOf, serviceWorld, settled } from '../../../support/alertmanager/receiver.ts'
 
 const good = {
   status: 200,

@@ -1,7 +1,7 @@
 // A peer that is still sending keeps its turn, unless it dies, hangs or keeps failing.
 import { expect, it } from 'vitest'
-import { AlertmanagerCluster } from '../../support/alertmanager/cluster.ts'
-import { configOf, firing, hiveOf, resolved } from '../../support/alertmanager/embedded-hive.ts'
+import { AlertmanagerCluster } from '../../../support/alertmanager/cluster.ts'
+import { configOf, firing, hiveOf, resolved } from '../../../support/alertmanager/embedded-hive.ts'
 
 async function slowHive(takesMs, groupInterval = '5m') {
   const hive = await hiveOf(3, { config: configOf('', `group_interval: ${groupInterval}`) })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { snsClient } from '../../../src/alerting/receivers/integrations/sns.ts'
-import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/model/http-options.ts'
+import { snsClient } from '../../../../src/alerting/alertmanager/receivers/integrations/sns.ts'
+import { defaultHttpClientOptions, defaultTlsOptions } from '../../../../src/core/model/http-options.ts'
 
 it("AWS' own client takes TLS and proxies of http_config, and the authorities of AWS_CA_BUNDLE", () => {
   const authorization = { type: 'Bearer', credentials: 'x', credentialsFile: '' }

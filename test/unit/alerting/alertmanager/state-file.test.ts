@@ -1,16 +1,16 @@
 // Silences and the notification log on a disk that cannot be written.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import {
   draft,
   hourMs,
   notification,
   openNotifications,
   openSilences,
-} from '../../support/alertmanager/shared-state.ts'
+} from '../../../support/alertmanager/shared-state.ts'
 
 const down = labelsFromObject({ alertname: 'Down' })
 const ids = (silences) => silences.map(({ id }) => id).sort()

@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest'
-import { muteEnds } from '../../../src/alerting/muting/mute-ends.ts'
-import { isInside, isLocation, TimeIntervals, type TimeInterval } from '../../../src/alerting/muting/time-intervals.ts'
+import { muteEnds } from '../../../../src/alerting/alertmanager/muting/mute-ends.ts'
+import {
+  isInside,
+  isLocation,
+  TimeIntervals,
+  type TimeInterval,
+} from '../../../../src/alerting/alertmanager/muting/time-intervals.ts'
 
 const always: TimeInterval = { times: null, weekdays: null, daysOfMonth: null, months: null, years: null, location: '' }
 

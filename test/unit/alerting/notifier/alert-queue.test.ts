@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { AlertQueue } from '../../../src/notifier/alert-queue.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { AlertQueue } from '../../../../src/alerting/notifier/alert-queue.ts'
 
 it('keeps the newest alerts in order, like an array', () => {
   const queue = new AlertQueue(150)

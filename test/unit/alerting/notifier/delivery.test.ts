@@ -1,12 +1,12 @@
 // What the notifier counts, keeps over reloads, and closes. Requests take 500 ms.
 import { expect, it, vi } from 'vitest'
-import { Notifier } from '../../../actors/notifier/notifier.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { leadsToListener } from '../../../src/notifier/own-url.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { defaultAlertmanagerOptions, defaultNotifierFlags } from '../../support/default-options.ts'
-import { loggerInto, metricValues } from '../../support/observed.ts'
-import { testRuntime } from '../../support/runtime.ts'
+import { Notifier } from '../../../../actors/notifier/notifier.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { leadsToListener } from '../../../../src/alerting/notifier/own-url.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { defaultAlertmanagerOptions, defaultNotifierFlags } from '../../../support/default-options.ts'
+import { loggerInto, metricValues } from '../../../support/observed.ts'
+import { testRuntime } from '../../../support/runtime.ts'
 
 const alert = { labels: ['alertname', 'A'], annotations: [], startsAtMs: 1, endsAtMs: 2, generatorUrl: '' }
 const url = 'http://am/api/v2/alerts'

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { NotifierMetrics } from '../../../src/notifier/notifier-metrics.ts'
-import { metricValues } from '../../support/observed.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { NotifierMetrics } from '../../../../src/alerting/notifier/notifier-metrics.ts'
+import { metricValues } from '../../../support/observed.ts'
 
 it('an Alertmanager has series from its discovery to its removal', async () => {
   const registry = new MetricsRegistry()

@@ -1,11 +1,11 @@
 // The exact limits on the alerts of a rule and on their texts.
 import { expect, it, vi } from 'vitest'
-import { AlertAdmission } from '../../../src/rules/alert-admission.ts'
-import { AlertMemory } from '../../../src/rules/alert-memory.ts'
-import { AlertTexts, compileTexts } from '../../../src/rules/alert-texts.ts'
-import { ruleSettings } from '../../../src/rules/environment.ts'
-import { limitProblems } from '../../../src/rules/rule-state.ts'
-import { vectorOf } from '../../support/rules.ts'
+import { AlertAdmission } from '../../../../src/alerting/rules/alert-admission.ts'
+import { AlertMemory } from '../../../../src/alerting/rules/alert-memory.ts'
+import { AlertTexts, compileTexts } from '../../../../src/alerting/rules/alert-texts.ts'
+import { ruleSettings } from '../../../../src/alerting/rules/environment.ts'
+import { limitProblems } from '../../../../src/alerting/rules/rule-state.ts'
+import { vectorOf } from '../../../support/rules.ts'
 
 it('a rule gets half of what is left to its tenant, which gets half of what the others leave', () => {
   const memory = new AlertMemory(100e6)

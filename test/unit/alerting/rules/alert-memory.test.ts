@@ -1,16 +1,16 @@
 // Careless alerting rules keep to their share of the memory, say so, and leave room for others.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { valueLabelWarning } from '../../../protocols/http/value-label.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { AlertMemory } from '../../../src/rules/alert-memory.ts'
-import { EvaluationPlaces } from '../../../src/rules/group-queries.ts'
-import { GroupState } from '../../../src/rules/group.ts'
-import { ruleSettings } from '../../../src/rules/environment.ts'
-import { defaultRuleFlags } from '../../../src/rules/options.ts'
-import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
-import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { valueLabelWarning } from '../../../../protocols/http/value-label.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { AlertMemory } from '../../../../src/alerting/rules/alert-memory.ts'
+import { EvaluationPlaces } from '../../../../src/alerting/rules/group-queries.ts'
+import { GroupState } from '../../../../src/alerting/rules/group.ts'
+import { ruleSettings } from '../../../../src/alerting/rules/environment.ts'
+import { defaultRuleFlags } from '../../../../src/alerting/rules/options.ts'
+import { RuleMetrics } from '../../../../src/alerting/rules/rule-metrics.ts'
+import { RecordingAppender, vectorOf } from '../../../support/rules.ts'
 
 const totalBytes = 1 << 20
 const pods = (count, value = 1) =>

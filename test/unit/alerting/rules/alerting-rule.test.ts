@@ -1,10 +1,10 @@
 // The alerts of one rule: unknown results, records of other nodes, downtimes, validity and memory. rules.test.ts has
 // the ordinary cases.
 import { describe, expect, it } from 'vitest'
-import { labelsKey } from '../../../src/model/labels.ts'
-import { AlertMemory, labelBytesOf } from '../../../src/rules/alert-memory.ts'
-import { AlertingRule, pendingAlert } from '../../../src/rules/alerting-rule.ts'
-import { vectorOf } from '../../support/rules.ts'
+import { labelsKey } from '../../../../src/core/model/labels.ts'
+import { AlertMemory, labelBytesOf } from '../../../../src/alerting/rules/alert-memory.ts'
+import { AlertingRule, pendingAlert } from '../../../../src/alerting/rules/alerting-rule.ts'
+import { vectorOf } from '../../../support/rules.ts'
 
 const labelsOf = (job) => ['alertname', 'Down', 'job', job]
 const pending = (seenAtMs, more = {}, job = 'a') => ({ ...pendingAlert(labelsOf(job), [], 0, 0), seenAtMs, ...more })

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { duplicateText } from '../../../src/promql/vector.ts'
-import { onDuplicates, withRetries } from '../../../src/rules/retries.ts'
-import { duplicateError } from '../../../src/promql/budget.ts'
-import { decodeFailure, encodeFailure, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
+import { duplicateText } from '../../../../src/promql/vector.ts'
+import { onDuplicates, withRetries } from '../../../../src/alerting/rules/retries.ts'
+import { duplicateError } from '../../../../src/promql/budget.ts'
+import { decodeFailure, encodeFailure, encodePeerMessage } from '../../../../protocols/bus/peer-message.ts'
 
 it('waits for duplicates to end, unless that has not helped the last time', async () => {
   let nowMs = 0

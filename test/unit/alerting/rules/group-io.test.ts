@@ -1,12 +1,12 @@
 // The order, the waits and the limits of a group's queries and writes.
 import { describe, expect, it, vi } from 'vitest'
-import { EvaluationPlaces, GroupQueries } from '../../../src/rules/group-queries.ts'
-import { GroupWrites } from '../../../src/rules/group-writes.ts'
-import { onDuplicates, onIncomplete, onUnavailable, withRetries } from '../../../src/rules/retries.ts'
-import { WrittenSeriesSet } from '../../../src/rules/written-series.ts'
-import { RecordingAppender, vectorOf } from '../../support/rules.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
-import { duplicateError } from '../../../src/promql/budget.ts'
+import { EvaluationPlaces, GroupQueries } from '../../../../src/alerting/rules/group-queries.ts'
+import { GroupWrites } from '../../../../src/alerting/rules/group-writes.ts'
+import { onDuplicates, onIncomplete, onUnavailable, withRetries } from '../../../../src/alerting/rules/retries.ts'
+import { WrittenSeriesSet } from '../../../../src/alerting/rules/written-series.ts'
+import { RecordingAppender, vectorOf } from '../../../support/rules.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
+import { duplicateError } from '../../../../src/promql/budget.ts'
 
 describe('queries', () => {
   function start(given, { places = null, fails = false } = {}) {

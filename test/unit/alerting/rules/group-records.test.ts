@@ -1,14 +1,14 @@
 // When a group loads and writes the records of its rules.
 import { describe, expect, it } from 'vitest'
-import { unpackRecord } from '../../../protocols/bus/rule-records.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { pendingAlert } from '../../../src/rules/alerting-rule.ts'
-import { GroupRecords } from '../../../src/rules/group-records.ts'
-import { defaultRuleFlags } from '../../../src/rules/options.ts'
-import { addressesOf, hashOf, RuleRecords } from '../../../src/rules/records.ts'
-import { openRules } from '../../../src/rules/rule-state.ts'
-import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { unpackRecord } from '../../../../protocols/bus/rule-records.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { pendingAlert } from '../../../../src/alerting/rules/alerting-rule.ts'
+import { GroupRecords } from '../../../../src/alerting/rules/group-records.ts'
+import { defaultRuleFlags } from '../../../../src/alerting/rules/options.ts'
+import { addressesOf, hashOf, RuleRecords } from '../../../../src/alerting/rules/records.ts'
+import { openRules } from '../../../../src/alerting/rules/rule-state.ts'
+import { memoryRuleStore, RecordingAppender, vectorOf } from '../../../support/rules.ts'
 
 const startMs = 1_000_000
 const down = { kind: 'alert', name: 'Down', expr: 'up', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [] }

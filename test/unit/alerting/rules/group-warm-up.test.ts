@@ -1,7 +1,7 @@
 // Which alerts a warm-up keeps. Alerts have the times of slots, and downtimes those of samples, which a group with a
 // query offset reads later.
 import { expect, it } from 'vitest'
-import { GroupWarmUp } from '../../../src/rules/group-warm-up.ts'
+import { GroupWarmUp } from '../../../../src/alerting/rules/group-warm-up.ts'
 
 const warmUp = { downtime: { startMs: 100_000, endMs: 200_000 }, untilMs: 240_000 }
 

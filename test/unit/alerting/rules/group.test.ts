@@ -1,15 +1,15 @@
 // A group's state across concurrent rules, reloads and changes of the clock.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { EvaluationPlaces } from '../../../src/rules/group-queries.ts'
-import { GroupState } from '../../../src/rules/group.ts'
-import { ruleSettings } from '../../../src/rules/environment.ts'
-import { defaultRuleFlags } from '../../../src/rules/options.ts'
-import { addressesOf } from '../../../src/rules/records.ts'
-import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
-import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { EvaluationPlaces } from '../../../../src/alerting/rules/group-queries.ts'
+import { GroupState } from '../../../../src/alerting/rules/group.ts'
+import { ruleSettings } from '../../../../src/alerting/rules/environment.ts'
+import { defaultRuleFlags } from '../../../../src/alerting/rules/options.ts'
+import { addressesOf } from '../../../../src/alerting/rules/records.ts'
+import { RuleMetrics } from '../../../../src/alerting/rules/rule-metrics.ts'
+import { memoryRuleStore, RecordingAppender, vectorOf } from '../../../support/rules.ts'
 
 const minute = 60_000
 const one = vectorOf([{ a: '1' }, 1])

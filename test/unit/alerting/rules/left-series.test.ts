@@ -1,9 +1,9 @@
 // Staleness markers for series that vanished while their rule was moving, or its server was down.
 import { expect, it } from 'vitest'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { endLeftSeries, writtenMatchers } from '../../../src/rules/left-series.ts'
-import { hashOf } from '../../../src/rules/records.ts'
-import { RecordingAppender } from '../../support/rules.ts'
+import { staleNaN } from '../../../../src/core/model/staleness.ts'
+import { endLeftSeries, writtenMatchers } from '../../../../src/alerting/rules/left-series.ts'
+import { hashOf } from '../../../../src/alerting/rules/records.ts'
+import { RecordingAppender } from '../../../support/rules.ts'
 
 const sampleMs = 1_000_000
 const rule = { options: { kind: 'record', name: 'm' }, labels: [], alerting: null }

@@ -1,29 +1,29 @@
 import { expect, it } from 'vitest'
-import { RuleManager } from '../../../actors/rule-group/manager.ts'
-import { Pauses } from '../../../actors/runtime/pauses.ts'
-import type { OutgoingAlert } from '../../../src/notifier/alert.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import type { Labels } from '../../../src/model/labels.ts'
-import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
-import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
+import { RuleManager } from '../../../../actors/rule-group/manager.ts'
+import { Pauses } from '../../../../actors/runtime/pauses.ts'
+import type { OutgoingAlert } from '../../../../src/alerting/notifier/alert.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import type { Labels } from '../../../../src/core/model/labels.ts'
+import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
+import type { SimulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
 import type {
   AlertingRuleOptions,
   RuleFlags,
   RuleGroup,
   RuleManagerOptions,
   RuleOptions,
-} from '../../../src/rules/options.ts'
-import { defaultRuleFlags } from '../../../src/rules/options.ts'
-import type { LastSamples, QueryVector } from '../../../src/rules/querying.ts'
-import { groupPhaseMs } from '../../../src/rules/slots.ts'
-import { RecordingAppender, startedRuleStore, vectorOf } from '../../support/rules.ts'
-import { testRuntime } from '../../support/runtime.ts'
-import { slicingClock } from '../../support/virtual-clock.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+} from '../../../../src/alerting/rules/options.ts'
+import { defaultRuleFlags } from '../../../../src/alerting/rules/options.ts'
+import type { LastSamples, QueryVector } from '../../../../src/alerting/rules/querying.ts'
+import { groupPhaseMs } from '../../../../src/alerting/rules/slots.ts'
+import { RecordingAppender, startedRuleStore, vectorOf } from '../../../support/rules.ts'
+import { testRuntime } from '../../../support/runtime.ts'
+import { slicingClock } from '../../../support/virtual-clock.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 // Groups under a virtual clock: slots, reloads, staleness, restore, sending.
 

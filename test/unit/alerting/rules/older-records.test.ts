@@ -1,13 +1,13 @@
 // Which alerts a rule takes over from the series of an earlier program. Times are in minutes.
 import { expect, it } from 'vitest'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { ruleSettings } from '../../../src/rules/environment.ts'
-import { olderRecord } from '../../../src/rules/older-records.ts'
-import { defaultRuleFlags } from '../../../src/rules/options.ts'
-import { openRules } from '../../../src/rules/rule-state.ts'
-import { vectorOf } from '../../support/rules.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { staleNaN } from '../../../../src/core/model/staleness.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { ruleSettings } from '../../../../src/alerting/rules/environment.ts'
+import { olderRecord } from '../../../../src/alerting/rules/older-records.ts'
+import { defaultRuleFlags } from '../../../../src/alerting/rules/options.ts'
+import { openRules } from '../../../../src/alerting/rules/rule-state.ts'
+import { vectorOf } from '../../../support/rules.ts'
 
 const minute = 60_000
 const queryOffsetMs = 7

@@ -1,9 +1,9 @@
 // Rules while a part of the samples cannot be read: what is seen may be believed or not, and what is not seen may be
 // there.
 import { expect, it } from 'vitest'
-import { AlertingRule } from '../../../src/rules/alerting-rule.ts'
-import { isSureWhereSeen } from '../../../src/rules/partial-data.ts'
-import { readExpression } from '../../../src/rules/expression.ts'
+import { AlertingRule } from '../../../../src/alerting/rules/alerting-rule.ts'
+import { isSureWhereSeen } from '../../../../src/alerting/rules/partial-data.ts'
+import { readExpression } from '../../../../src/alerting/rules/expression.ts'
 
 const features = {
   experimentalFunctions: true,

@@ -1,7 +1,7 @@
 // Which rules depend on a recording rule that cannot read its samples, and for how long.
 import { expect, it } from 'vitest'
-import { afterMissingSample, incompleteInput } from '../../../src/rules/recorded-inputs.ts'
-import { addressesOf, RuleRecords } from '../../../src/rules/records.ts'
+import { afterMissingSample, incompleteInput } from '../../../../src/alerting/rules/recorded-inputs.ts'
+import { addressesOf, RuleRecords } from '../../../../src/alerting/rules/records.ts'
 
 const recording = { kind: 'record', name: 'slo:30d', expr: 'x', labels: ['slo', 'shop'] }
 const record = { slotMs: 0, alerts: [] }

@@ -1,10 +1,10 @@
 // The type and unit that a recording rule derives from its expression and its samples.
 import { expect, it } from 'vitest'
-import { counterReset } from '../../../src/model/histogram.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { readExpression } from '../../../src/rules/expression.ts'
-import { keepsSeries, recordedMetadata } from '../../../src/rules/recorded-metadata.ts'
+import { counterReset } from '../../../../src/core/model/histogram.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { readExpression } from '../../../../src/alerting/rules/expression.ts'
+import { keepsSeries, recordedMetadata } from '../../../../src/alerting/rules/recorded-metadata.ts'
 
 const keeps = (text) => keepsSeries(readExpression(text, allFeatures).expr)
 

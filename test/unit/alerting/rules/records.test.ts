@@ -1,8 +1,8 @@
 // Which record belongs to which rule, which version wins, and which records are published and kept.
 import { describe, expect, it } from 'vitest'
-import { packRecord, unpackRecord } from '../../../protocols/bus/rule-records.ts'
-import { pendingAlert } from '../../../src/rules/alerting-rule.ts'
-import { addressesOf, addressSteps, RuleRecords } from '../../../src/rules/records.ts'
+import { packRecord, unpackRecord } from '../../../../protocols/bus/rule-records.ts'
+import { pendingAlert } from '../../../../src/alerting/rules/alerting-rule.ts'
+import { addressesOf, addressSteps, RuleRecords } from '../../../../src/alerting/rules/records.ts'
 
 const mebibyte = 1 << 20
 /** `g1` is the rule in group g with expression 1. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { onIncomplete, onUnavailable, withRetries } from '../../../src/rules/retries.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { onIncomplete, onUnavailable, withRetries } from '../../../../src/alerting/rules/retries.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 it('rules of a hive wait for whoever has the samples, all of them together for 20 seconds', async () => {
   const clock = simulatedClock(0)

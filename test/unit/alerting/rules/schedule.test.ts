@@ -2,8 +2,8 @@
 // seconds.
 import { expect, it } from 'vitest'
 import { createActor } from 'xstate'
-import { ruleGroup } from '../../../actors/rule-group/machine.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
+import { ruleGroup } from '../../../../actors/rule-group/machine.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
 
 /** @param given `takes` has the durations of the first evaluations, and `last` the result of each look-up. */
 function start({ takes = [], last = null, canCatchUp = false, ...input } = {}) {

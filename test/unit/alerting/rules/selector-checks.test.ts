@@ -1,14 +1,14 @@
 // When selectors are checked, and for which rules their findings count. test/sim/empty-selectors.test.ts tests the
 // diagnoses.
 import { afterEach, expect, it, vi } from 'vitest'
-import { SelectorChecks } from '../../../actors/rule-group/selector-checks.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { vanishedMetricsName } from '../../../src/rules/selectors/needs.ts'
-import { SelectorWatch } from '../../../src/rules/selectors/selector-watch.ts'
-import { loggerInto, metricValues } from '../../support/observed.ts'
+import { SelectorChecks } from '../../../../actors/rule-group/selector-checks.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { vanishedMetricsName } from '../../../../src/alerting/rules/selectors/needs.ts'
+import { SelectorWatch } from '../../../../src/alerting/rules/selectors/selector-watch.ts'
+import { loggerInto, metricValues } from '../../../support/observed.ts'
 
 const groupOf = (exprs, { name = 'r', owner } = {}) => ({
   name: 'g',

@@ -1,15 +1,15 @@
 // The parts of the checks of selectors that need no server. test/sim/empty-selectors.test.ts has the rest.
 import { expect, it } from 'vitest'
-import { SelectorChecks } from '../../../actors/rule-group/selector-checks.ts'
-import { nearNames } from '../../../protocols/http/similar-names.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { selectorReads } from '../../../src/query/selector-reads.ts'
-import { readExpression } from '../../../src/rules/expression.ts'
-import { exactName, needOf, unmet } from '../../../src/rules/selectors/needs.ts'
-import { renamedNames } from '../../../src/rules/selectors/renamed-names.ts'
+import { SelectorChecks } from '../../../../actors/rule-group/selector-checks.ts'
+import { nearNames } from '../../../../protocols/http/similar-names.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { selectorReads } from '../../../../src/storage/query/selector-reads.ts'
+import { readExpression } from '../../../../src/alerting/rules/expression.ts'
+import { exactName, needOf, unmet } from '../../../../src/alerting/rules/selectors/needs.ts'
+import { renamedNames } from '../../../../src/alerting/rules/selectors/renamed-names.ts'
 
 it.each([
   ['no > 1', ['no 0']],

@@ -1,8 +1,8 @@
 // The periods in which a server or its hive was scraping, through pauses, steps of the clock and reports of other
 // nodes.
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { Uptime } from '../../../src/rules/uptime.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { Uptime } from '../../../../src/alerting/rules/uptime.ts'
 
 const dayMs = 86_400_000
 const entryOf = (periods, more = {}) => ({

@@ -1,7 +1,7 @@
 // The length of the warm-up after a downtime.
 import { expect, it } from 'vitest'
-import { GroupWarmUp } from '../../../src/rules/group-warm-up.ts'
-import { warmUpAt } from '../../../src/rules/warm-up.ts'
+import { GroupWarmUp } from '../../../../src/alerting/rules/group-warm-up.ts'
+import { warmUpAt } from '../../../../src/alerting/rules/warm-up.ts'
 
 const ms = (seconds) => seconds * 1000
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { WrittenSeriesSet } from '../../../src/rules/written-series.ts'
-import { RecordingAppender } from '../../support/remote-write.ts'
+import { WrittenSeriesSet } from '../../../../src/alerting/rules/written-series.ts'
+import { RecordingAppender } from '../../../support/remote-write.ts'
 
 const samples = (...names: string[]) => ({
   labels: names.map((name) => ['__name__', name]),

@@ -1,23 +1,23 @@
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { setLocalZone } from '../../../src/base/time-zone.ts'
-import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
+import { setLocalZone } from '../../../../src/core/base/time-zone.ts'
+import { parseTestHistogram } from '../../../../src/promql/promqltest/series-description.ts'
 import {
   alertTemplateData,
   labelsMap,
   parseAlertTemplate,
   templateValue,
-} from '../../../src/template/alert-template.ts'
-import { defaultExpandLimits, expand, expandNow } from '../../../src/template/expand.ts'
-import { queryResult } from '../../../src/template/functions.ts'
-import type { Expansion } from '../../../src/template/expand.ts'
+} from '../../../../src/alerting/template/alert-template.ts'
+import { defaultExpandLimits, expand, expandNow } from '../../../../src/alerting/template/expand.ts'
+import { queryResult } from '../../../../src/alerting/template/functions.ts'
+import type { Expansion } from '../../../../src/alerting/template/expand.ts'
 
 // The expected texts were written by Prometheus' own template package (Go text/template) for these templates and this
 // data.
 
 type Row = { template: string; text?: string; error?: string }
 const rows = JSON.parse(
-  readFileSync(new URL('../../golden/template/alert-templates.json', import.meta.url), 'utf8'),
+  readFileSync(new URL('../../../golden/template/alert-templates.json', import.meta.url), 'utf8'),
 ) as Row[]
 
 const data = alertTemplateData(

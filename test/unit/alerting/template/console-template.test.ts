@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { alertTemplateData, labelsMap } from '../../../src/template/alert-template.ts'
-import { consoleData, parseConsole, parseHtml } from '../../../src/template/console-template.ts'
-import { expand } from '../../../src/template/expand.ts'
-import { queryResult } from '../../../src/template/functions.ts'
-import type { Expansion } from '../../../src/template/expand.ts'
+import { alertTemplateData, labelsMap } from '../../../../src/alerting/template/alert-template.ts'
+import { consoleData, parseConsole, parseHtml } from '../../../../src/alerting/template/console-template.ts'
+import { expand } from '../../../../src/alerting/template/expand.ts'
+import { queryResult } from '../../../../src/alerting/template/functions.ts'
+import type { Expansion } from '../../../../src/alerting/template/expand.ts'
 
 // The expected pages were written by Prometheus' own template package (Go html/template) for these templates and this
 // data.
 
 type Row = { template: string; text: string }
 const rows = JSON.parse(
-  readFileSync(new URL('../../golden/template/html-templates.json', import.meta.url), 'utf8'),
+  readFileSync(new URL('../../../golden/template/html-templates.json', import.meta.url), 'utf8'),
 ) as Row[]
 const env = { nowMs: 1446724800123, externalUrl: 'http://testhost:9090/path/prefix', pathPrefix: '/path/prefix' }
 const answers = [

@@ -3,25 +3,25 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { backtestLimits } from '../../../src/base/limits.ts'
-import { testRules } from '../../../src/cli/tool/test-rules.ts'
-import { toolIo } from '../../../src/cli/tool/tool-io.ts'
-import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { Allowance } from '../../../src/backtest/allowance.ts'
-import { backtest, schedule } from '../../../src/backtest/backtest.ts'
-import { ServerBacktests } from '../../../src/server/prometheus/backtests.ts'
-import { unitTest } from '../../../src/backtest/unit-test.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { backtestLimits } from '../../../../src/core/base/limits.ts'
+import { testRules } from '../../../../src/cli/tool/test-rules.ts'
+import { toolIo } from '../../../../src/cli/tool/tool-io.ts'
+import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
+import { staleNaN } from '../../../../src/core/model/staleness.ts'
+import { Allowance } from '../../../../src/analysis/backtest/allowance.ts'
+import { backtest, schedule } from '../../../../src/analysis/backtest/backtest.ts'
+import { ServerBacktests } from '../../../../src/server/prometheus/backtests.ts'
+import { unitTest } from '../../../../src/analysis/backtest/unit-test.ts'
 import {
   compared,
   draftParameters,
   prometheusRule,
   readDraft,
   ruleFile,
-} from '../../../src/ui/pages/draft/draft-rule.ts'
-import { groupsOf, memoryServer, routesOf } from '../../support/alertmanager/backtest.ts'
-import { missingPrograms, temporaryDirectory } from '../../support/processes.ts'
+} from '../../../../src/web/ui/pages/draft/draft-rule.ts'
+import { groupsOf, memoryServer, routesOf } from '../../../support/alertmanager/backtest.ts'
+import { missingPrograms, temporaryDirectory } from '../../../support/processes.ts'
 
 const startMs = Date.UTC(2026, 2, 2, 9)
 const allowance = () => new Allowance(60_000, () => performance.now(), new Cancel())

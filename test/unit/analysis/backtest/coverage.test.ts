@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { Allowance } from '../../../src/backtest/allowance.ts'
-import { Coverage } from '../../../src/backtest/coverage.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { stableFeatures as features } from '../../../src/promql/parse/parse.ts'
-import { readExpression } from '../../../src/rules/expression.ts'
+import { Allowance } from '../../../../src/analysis/backtest/allowance.ts'
+import { Coverage } from '../../../../src/analysis/backtest/coverage.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { stableFeatures as features } from '../../../../src/promql/parse/parse.ts'
+import { readExpression } from '../../../../src/alerting/rules/expression.ts'
 
 it.each(['instant', 'range'])('warns if the %s query for the samples of a selector fails', async (failing) => {
   const source = async (_, { stepMs }) => {

@@ -1,10 +1,10 @@
 // A backtest evaluates a running group at the server's times. In a hive, these do not depend on the file's directory.
 import { describe, expect, it, vi } from 'vitest'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { backtestFiles } from '../../../src/cli/tool/backtest.ts'
-import { groupPhaseMs } from '../../../src/rules/slots.ts'
-import { ServerBacktests } from '../../../src/server/prometheus/backtests.ts'
-import { memoryServer } from '../../support/alertmanager/backtest.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { backtestFiles } from '../../../../src/cli/tool/backtest.ts'
+import { groupPhaseMs } from '../../../../src/alerting/rules/slots.ts'
+import { ServerBacktests } from '../../../../src/server/prometheus/backtests.ts'
+import { memoryServer } from '../../../support/alertmanager/backtest.ts'
 
 const { config, features } = memoryServer().server
 const rules =

@@ -1,8 +1,8 @@
 // Which changes of a version are deployments. A tenant must not see the versions of another.
 import { expect, it, vi } from 'vitest'
-import { findDeployments } from '../../../src/incidents/find-deployments.ts'
-import { labelsFromObject, labelValue } from '../../../src/model/labels.ts'
-import { compileMatchers } from '../../../src/model/matching.ts'
+import { findDeployments } from '../../../../src/analysis/incidents/find-deployments.ts'
+import { labelsFromObject, labelValue } from '../../../../src/core/model/labels.ts'
+import { compileMatchers } from '../../../../src/core/model/matching.ts'
 
 const minuteMs = 60_000
 const early = [0, 1, 2, 3]

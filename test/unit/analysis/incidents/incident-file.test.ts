@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest'
-import { encodeFrame } from '../../../protocols/bus/incident-records.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { IncidentFile } from '../../../src/incidents/incident-file.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
+import { encodeFrame } from '../../../../protocols/bus/incident-records.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { IncidentFile } from '../../../../src/analysis/incidents/incident-file.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 
 const frame = encodeFrame({ kind: 'bounds', beganMs: 1, floors: [] })
 const size = frame.length

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { promqlFeatures } from '../../../src/promql/features.ts'
-import { AlertComparison } from '../../../src/trial/comparing/alerts.ts'
-import { CostComparison } from '../../../src/trial/comparing/cost.ts'
-import { compareExpression } from '../../../src/trial/comparing/expressions.ts'
-import { compareRule } from '../../../src/trial/comparing/rules.ts'
-import { firstDifference, pointsOf } from '../../../src/trial/comparing/results.ts'
-import { seriesCountMetric, TargetComparison } from '../../../src/trial/comparing/targets.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { promqlFeatures } from '../../../../src/promql/features.ts'
+import { AlertComparison } from '../../../../src/analysis/trial/comparing/alerts.ts'
+import { CostComparison } from '../../../../src/analysis/trial/comparing/cost.ts'
+import { compareExpression } from '../../../../src/analysis/trial/comparing/expressions.ts'
+import { compareRule } from '../../../../src/analysis/trial/comparing/rules.ts'
+import { firstDifference, pointsOf } from '../../../../src/analysis/trial/comparing/results.ts'
+import { seriesCountMetric, TargetComparison } from '../../../../src/analysis/trial/comparing/targets.ts'
 
 const vector = (value, metric = {}) => ({
   resultType: 'vector',

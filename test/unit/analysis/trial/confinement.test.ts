@@ -1,6 +1,6 @@
 // What a trial may still do on the disk, and which outputs it names as not tried. safety.test.ts has what it refuses.
 import { expect, it, vi } from 'vitest'
-import { confinedServer, outputsOf } from '../../../src/trial/confinement.ts'
+import { confinedServer, outputsOf } from '../../../../src/analysis/trial/confinement.ts'
 
 it('opens files outside its directory for reading', () => {
   const { disk } = confinedServer({ disk: { open: (path, mode) => ({ path, mode }) } }, '/own')

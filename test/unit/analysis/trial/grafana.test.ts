@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { dashboardOf } from '../../../src/dashboards/dashboard.ts'
-import { documentsOf } from '../../../src/dashboards/documents.ts'
-import { GrafanaApi } from '../../../src/dashboards/grafana/api.ts'
-import { ImportedFiles } from '../../../src/dashboards/grafana/imported-files.ts'
-import { nodeDisk } from '../../../src/ports/node/disk.ts'
-import { grafanaResponse, grafanaToken } from '../../support/dashboards/grafana-mock.ts'
-import { temporaryDirectory } from '../../support/processes.ts'
+import { dashboardOf } from '../../../../src/web/dashboards/dashboard.ts'
+import { documentsOf } from '../../../../src/web/dashboards/documents.ts'
+import { GrafanaApi } from '../../../../src/web/dashboards/grafana/api.ts'
+import { ImportedFiles } from '../../../../src/web/dashboards/grafana/imported-files.ts'
+import { nodeDisk } from '../../../../src/core/ports/node/disk.ts'
+import { grafanaResponse, grafanaToken } from '../../../support/dashboards/grafana-mock.ts'
+import { temporaryDirectory } from '../../../support/processes.ts'
 
 const content = {
   dashboards: ['a', 'b', 'c'].map((uid) => ({ uid, title: uid, panels: [{ libraryPanel: { uid: `panel-${uid}` } }] })),

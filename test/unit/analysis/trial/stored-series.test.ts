@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { combinedOutcome } from '../../../src/trial/comparing/query-selectors.ts'
-import { rulesWithoutPast } from '../../../src/trial/comparing/scraping-state.ts'
-import { changesByMetric } from '../../../src/trial/comparing/series-changes.ts'
-import { matchSeries, SeriesCheck, waiting } from '../../../src/trial/comparing/series-check.ts'
-import { seriesContext } from '../../../src/trial/comparing/series-context.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { combinedOutcome } from '../../../../src/analysis/trial/comparing/query-selectors.ts'
+import { rulesWithoutPast } from '../../../../src/analysis/trial/comparing/scraping-state.ts'
+import { changesByMetric } from '../../../../src/analysis/trial/comparing/series-changes.ts'
+import { matchSeries, SeriesCheck, waiting } from '../../../../src/analysis/trial/comparing/series-check.ts'
+import { seriesContext } from '../../../../src/analysis/trial/comparing/series-context.ts'
 
 const target = { labels: ['instance', 'host', 'job', 'shop'], scrapeInterval: '5s' }
 const receiver = { 'web.enable-remote-write-receiver': 'true' }

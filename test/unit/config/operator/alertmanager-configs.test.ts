@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { AlertmanagerConfigs } from '../../../src/monitors/alertmanager-configs.ts'
-import { withSections } from '../../../src/server/alertmanager/kubernetes-configs.ts'
-import { discoveryBench } from '../../support/discovery/discovery.ts'
-import { KubernetesApi, status } from '../../support/kubernetes/api.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
+import { AlertmanagerConfigs } from '../../../../src/config/operator/alertmanager-configs.ts'
+import { withSections } from '../../../../src/server/alertmanager/kubernetes-configs.ts'
+import { discoveryBench } from '../../../support/discovery/discovery.ts'
+import { KubernetesApi, status } from '../../../support/kubernetes/api.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-configs-'))
 const kubeconfigFile = join(directory, 'config')

@@ -1,8 +1,8 @@
 // What an AlertmanagerConfig adds to alertmanager.yml.
 import { expect, it } from 'vitest'
-import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { alertmanagerSections } from '../../../src/monitors/alertmanager-sections.ts'
-import { withSections } from '../../../src/server/alertmanager/kubernetes-configs.ts'
+import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
+import { alertmanagerSections } from '../../../../src/config/operator/alertmanager-sections.ts'
+import { withSections } from '../../../../src/server/alertmanager/kubernetes-configs.ts'
 
 const assets = {
   secret({ name, key }) {

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { DashboardLibrary } from '../../../src/dashboards/library.ts'
-import { DashboardMaps } from '../../../src/monitors/dashboard-maps.ts'
-import { discoveryBench } from '../../support/discovery/discovery.ts'
-import { KubernetesApi, status } from '../../support/kubernetes/api.ts'
+import { DashboardLibrary } from '../../../../src/web/dashboards/library.ts'
+import { DashboardMaps } from '../../../../src/config/operator/dashboard-maps.ts'
+import { discoveryBench } from '../../../support/discovery/discovery.ts'
+import { KubernetesApi, status } from '../../../support/kubernetes/api.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-maps-'))
 const kubeconfigFile = join(directory, 'config')

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { globalSection, limitSection } from '../../../src/monitors/settings.ts'
+import { globalSection, limitSection } from '../../../../src/config/operator/settings.ts'
 
 it.each([
   ['0', '1MB', '1MB'],

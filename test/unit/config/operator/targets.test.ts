@@ -1,11 +1,11 @@
 // What /monitors says of resources that are used but match nothing.
 import { expect, it } from 'vitest'
-import type { MonitorStatus } from '../../../protocols/http/monitor-responses.ts'
-import { parseConfig } from '../../../src/config/prometheus-config.ts'
-import { labelsFrom, type Labels } from '../../../src/model/labels.ts'
-import { compileRelabel } from '../../../src/relabel/relabel.ts'
-import { withTargets } from '../../../src/server/prometheus/monitor-targets.ts'
-import { memoryFiles } from '../../support/config-files.ts'
+import type { MonitorStatus } from '../../../../protocols/http/monitor-responses.ts'
+import { parseConfig } from '../../../../src/config/prometheus-config.ts'
+import { labelsFrom, type Labels } from '../../../../src/core/model/labels.ts'
+import { compileRelabel } from '../../../../src/ingest/relabel/relabel.ts'
+import { withTargets } from '../../../../src/server/prometheus/monitor-targets.ts'
+import { memoryFiles } from '../../../support/config-files.ts'
 
 const resource = (name: string, scrapePools = [`serviceMonitor/shop/${name}/0`]): MonitorStatus => ({
   kind: 'ServiceMonitor', namespace: 'shop', name, state: 'used', reason: '', scrapePools, targets: 0, ruleGroups: 0,

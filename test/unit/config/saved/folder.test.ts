@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { DocumentFolder } from '../../../src/documents/folder.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { afterPowerCut } from '../../support/storage/disk-checks.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { DocumentFolder } from '../../../../src/config/saved/folder.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { afterPowerCut } from '../../../support/storage/disk-checks.ts'
 
 function open({ disk = simulatedDisk(seededRng(1)), nowMs = 1, ...kind } = {}) {
   const deps = { disk, clock: { nowMs: () => nowMs }, logger: silentLogger }

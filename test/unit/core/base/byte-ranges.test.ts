@@ -1,7 +1,7 @@
 // Ranges that are handled four bytes at a time give the same as single bytes, at every length and place.
 import { expect, it } from 'vitest'
-import { commonPrefix, commonSuffix, copyRange, viewOf } from '../../../src/base/byte-ranges.ts'
-import { hashBytes, hashRange } from '../../../src/model/label-bytes.ts'
+import { commonPrefix, commonSuffix, copyRange, viewOf } from '../../../../src/core/base/byte-ranges.ts'
+import { hashBytes, hashRange } from '../../../../src/core/model/label-bytes.ts'
 
 const bytes = Uint8Array.from({ length: 24 }, (_, i) => 250 - i * 7).subarray(3)
 

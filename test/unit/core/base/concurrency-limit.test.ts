@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { inParallel } from '../../../src/base/concurrency-limit.ts'
+import { inParallel } from '../../../../src/core/base/concurrency-limit.ts'
 
 it('takes an item from the list only when a task can start, so that a long list costs no memory', async () => {
   const taken = []

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { ifUsable, isAbsent, isInaccessible, isShortage, unlessAbsent } from '../../../src/base/file-errors.ts'
-import { onFirstUse } from '../../../src/base/first-use.ts'
-import { diskError } from '../../../src/ports/node/disk.ts'
+import { ifUsable, isAbsent, isInaccessible, isShortage, unlessAbsent } from '../../../../src/core/base/file-errors.ts'
+import { onFirstUse } from '../../../../src/core/base/first-use.ts'
+import { diskError } from '../../../../src/core/ports/node/disk.ts'
 
 const errorOf = (code) => Object.assign(new Error(code), { code })
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { growTo, lengthen } from '../../../src/base/grow-column.ts'
+import { growTo, lengthen } from '../../../../src/core/base/grow-column.ts'
 
 it.each([
   { name: 'growTo', grow: growTo, left: 3 },

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { expect, it } from 'vitest'
-import { md5Modulo } from '../../../src/base/md5.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { md5Modulo } from '../../../../src/core/base/md5.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
 
 it('gives the digests of RFC 1321', () => {
   const rows = [

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { Semaphore } from '../../../src/base/semaphore.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { Semaphore } from '../../../../src/core/base/semaphore.ts'
 
 it('a task that is already cancelled does not wait', async () => {
   const semaphore = new Semaphore(0)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { releasePages, SharedPages, sharedPageBytes } from '../../../src/base/memory/shared-pages.ts'
+import { releasePages, SharedPages, sharedPageBytes } from '../../../../src/core/base/memory/shared-pages.ts'
 
 const isShared = (page: Uint8Array): boolean => page.buffer instanceof SharedArrayBuffer
 

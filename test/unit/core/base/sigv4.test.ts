@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { signRequest } from '../../../src/base/aws/sigv4.ts'
+import { signRequest } from '../../../../src/core/base/aws/sigv4.ts'
 
 it("signs the request of AWS' own documentation", () => {
   const request = {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { finishSteps, sortSteps, stepsWhile, type Steps } from '../../../src/base/steps.ts'
+import { finishSteps, sortSteps, stepsWhile, type Steps } from '../../../../src/core/base/steps.ts'
 
 describe('sorting in steps', () => {
   it('gives what sort gives, ties in their order, and pauses', () => {

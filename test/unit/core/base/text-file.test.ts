@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { decodeJsonText, decodeText } from '../../../src/base/text-file.ts'
+import { decodeJsonText, decodeText } from '../../../../src/core/base/text-file.ts'
 
 const text = 'café – 🐝 "Zürich"\r\n'
 const utf16 = (bigEndian: boolean): Uint8Array => {

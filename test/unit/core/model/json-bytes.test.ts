@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { JsonBytes, jsonPageBytesMin, sampleBytesMax, writeSample } from '../../../src/model/json-bytes.ts'
-import { formatSampleValue } from '../../../src/model/number-text.ts'
+import { JsonBytes, jsonPageBytesMin, sampleBytesMax, writeSample } from '../../../../src/core/model/json-bytes.ts'
+import { formatSampleValue } from '../../../../src/core/model/number-text.ts'
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 const smallPages = (): Uint8Array => new Uint8Array(jsonPageBytesMin).fill(120)

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { orderOf } from '../../../src/model/label-order.ts'
-import { compareLabels, labelsFrom } from '../../../src/model/labels.ts'
+import { orderOf } from '../../../../src/core/model/label-order.ts'
+import { compareLabels, labelsFrom } from '../../../../src/core/model/labels.ts'
 
 it('is the order of comparing label sets, equal ones as given', () => {
   const word = fc.constantFrom('', 'a', 'b', 'aa', 'ab', '10', '2', 'é', '\uffff', '\u{1f600}')

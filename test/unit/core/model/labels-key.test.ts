@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { labelsKey } from '../../../src/model/labels.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { labelsKey } from '../../../../src/core/model/labels.ts'
 
 it('different lists have different keys, also if they contain the separator or its escape', () => {
   const characters = ['', 'ÿ', '\0', '0', '1']

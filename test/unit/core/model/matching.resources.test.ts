@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { compileMatcher } from '../../../src/model/matching.ts'
+import { compileMatcher } from '../../../../src/core/model/matching.ts'
 
 it('reads long odd patterns in time that grows with their length', () => {
   const patterns = [

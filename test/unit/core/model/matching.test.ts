@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { compileMatcher } from '../../../src/model/matching.ts'
-import { compileRegex, regexProblem } from '../../../src/model/regex.ts'
-import { regexShape } from '../../../src/model/patterns/regex-shape.ts'
-import { isLong } from '../../support/long-tests.ts'
+import { compileMatcher } from '../../../../src/core/model/matching.ts'
+import { compileRegex, regexProblem } from '../../../../src/core/model/regex.ts'
+import { regexShape } from '../../../../src/core/model/patterns/regex-shape.ts'
+import { isLong } from '../../../support/long-tests.ts'
 
 describe('matchers', () => {
   const rows: [pattern: string, set: string[] | null, prefix: string, matches: string[], not: string[]][] = [

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { isZeroMoment, momentOf, parseMoment, printMoment, zeroMoment } from '../../../src/model/moment.ts'
+import { isZeroMoment, momentOf, parseMoment, printMoment, zeroMoment } from '../../../../src/core/model/moment.ts'
 
 it.each([
   ['2026-01-02T03:04:05Z', '2026-01-02T03:04:05Z'],

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { parseDuration, parseSignedDuration, printDuration } from '../../../src/model/duration.ts'
-import { readGoDuration } from '../../../src/model/go-duration.ts'
+import { parseDuration, parseSignedDuration, printDuration } from '../../../../src/core/model/duration.ts'
+import { readGoDuration } from '../../../../src/core/model/go-duration.ts'
 import {
   formatFloatE,
   formatFloatF,
@@ -10,7 +10,7 @@ import {
   goFloatProblem,
   parseGoFloat,
   parseGoInteger,
-} from '../../../src/model/number-text.ts'
+} from '../../../../src/core/model/number-text.ts'
 
 describe('numbers as Go prints them', () => {
   const rows: [value: number, f: string, e: string, g: string, sample: string][] = [

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { RE2JS } from 're2js'
 import { expect, it, vi } from 'vitest'
-import { compileRegex, regexProblem } from '../../../src/model/regex.ts'
+import { compileRegex, regexProblem } from '../../../../src/core/model/regex.ts'
 
 it.each(['.*', '.+', '.?x', 'node-1:9100', 'a b', '', 'x.y..*z'])(
   'finds nothing wrong with %j, as compiling does',

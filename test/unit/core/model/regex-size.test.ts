@@ -1,8 +1,8 @@
 import { afterEach, expect, it } from 'vitest'
-import { compileLimit } from '../../../src/base/memory/client-memory.ts'
-import { compileMatcher } from '../../../src/model/matching.ts'
-import { compileRegex } from '../../../src/model/regex.ts'
-import { expansionBytes, regexBytes } from '../../../src/base/memory/regex-size.ts'
+import { compileLimit } from '../../../../src/core/base/memory/client-memory.ts'
+import { compileMatcher } from '../../../../src/core/model/matching.ts'
+import { compileRegex } from '../../../../src/core/model/regex.ts'
+import { expansionBytes, regexBytes } from '../../../../src/core/base/memory/regex-size.ts'
 
 afterEach(() => void (compileLimit.bytesMax = Infinity))
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { SampleColumns } from '../../../src/model/samples.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
 
 it('reuses the memory of weights, but not the weights of the previous series', () => {
   const columns = new SampleColumns(4)

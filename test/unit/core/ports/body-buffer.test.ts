@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { BodyBuffer, BodyMemory } from '../../../src/ports/body-buffer.ts'
+import { BodyBuffer, BodyMemory } from '../../../../src/core/ports/body-buffer.ts'
 
 const bytes = (length: number, value = 1): Uint8Array => new Uint8Array(length).fill(value)
 

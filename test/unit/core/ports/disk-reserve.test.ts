@@ -1,7 +1,7 @@
 // The reserve of a disk, and how much of the free space each kind of work may take.
 import { expect, it } from 'vitest'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { freeBytesOf, lackingBytes, Room, spareBytes, withinRoom } from '../../../src/ports/disk-reserve.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { freeBytesOf, lackingBytes, Room, spareBytes, withinRoom } from '../../../../src/core/ports/disk-reserve.ts'
 
 const gib = 2 ** 30
 

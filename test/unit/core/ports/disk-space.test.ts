@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { measureSpace } from '../../../src/ports/node/disk-space.ts'
+import { measureSpace } from '../../../../src/core/ports/node/disk-space.ts'
 
 const path = import.meta.dirname
 

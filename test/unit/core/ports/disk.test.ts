@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
 import {
   directoryOf,
   hasOptionalFile,
   makeDurableDirectory,
   replaceFile,
   replaceFileAsync,
-} from '../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { afterCrashes, crashesDuring, watchOpenFiles } from '../../support/storage/disk-checks.ts'
+} from '../../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { afterCrashes, crashesDuring, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 
 it.each([
   ['/a/b/c', ['/', '/a', '/a/b']],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { cloudHttpClientOptions } from '../../../src/model/http-options.ts'
-import { proxyRule } from '../../../src/ports/node/http/proxy-rules.ts'
+import { cloudHttpClientOptions } from '../../../../src/core/model/http-options.ts'
+import { proxyRule } from '../../../../src/core/ports/node/http/proxy-rules.ts'
 
 const through = (noProxy: string, url: string): boolean =>
   proxyRule({ proxyUrl: 'http://proxy:3128', noProxy }, {})!(new URL(url)) !== null

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { follow } from '../../../src/ports/http-request.ts'
+import { follow } from '../../../../src/core/ports/http-request.ts'
 
 it('a redirect back to the first host does not restore the credentials', async () => {
   const locations = ['http://sub.a.test/', 'http://b.test/', 'http://a.test/admin']

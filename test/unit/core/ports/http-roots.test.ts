@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { systemRoots } from '../../../src/ports/node/net/roots.ts'
-import { caCertificate, clientCertificate, serverCertificate } from '../../support/certificates.ts'
+import { systemRoots } from '../../../../src/core/ports/node/net/roots.ts'
+import { caCertificate, clientCertificate, serverCertificate } from '../../../support/certificates.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-roots-'))
 afterAll(() => rmSync(directory, { recursive: true }))

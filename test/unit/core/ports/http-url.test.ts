@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { hostHeader, nameToResolve, parseHttpUrl } from '../../../src/ports/http-url.ts'
+import { hostHeader, nameToResolve, parseHttpUrl } from '../../../../src/core/ports/http-url.ts'
 
 it.each([
   ['http://010.0.0.1:9100/m?a=b', '010.0.0.1'],

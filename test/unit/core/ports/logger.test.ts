@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { Logger } from '../../../src/base/logger.ts'
-import { nodeLogger, type LogFormat, type LogLevel } from '../../../src/ports/node/logger.ts'
+import type { Logger } from '../../../../src/core/base/logger.ts'
+import { nodeLogger, type LogFormat, type LogLevel } from '../../../../src/core/ports/node/logger.ts'
 
 /** Vitest imports this file with a query, for whose equals sign logfmt needs quotes. */
 const source = /(?<=source=)"logger\.test\.ts\?vitest=\d+:\d+"|logger\.test\.ts(\?vitest=\d+)?:\d+/g

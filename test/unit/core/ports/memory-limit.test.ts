@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
-import { cgroupLimit, memoryLimit } from '../../../src/ports/node/memory-limit.ts'
+import { cgroupLimit, memoryLimit } from '../../../../src/core/ports/node/memory-limit.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { nodeDisk } from '../../../src/ports/node/disk.ts'
+import { nodeDisk } from '../../../../src/core/ports/node/disk.ts'
 
 function folderIn(parent = tmpdir()): string {
   const path = mkdtempSync(join(parent, 'promhive-nas-'))

@@ -1,8 +1,8 @@
 // What a crash of the simulated disk leaves: everything that was synced, and of the rest anything a real disk could
 // leave.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 
 /** What came out over many seeds. */
 function outcomes(play: (disk: SimulatedDisk) => void, look: (disk: SimulatedDisk) => string): Set<string> {

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { encodePlaces, sourcePlace } from '../../../src/ports/node/source-places.ts'
-import { temporaryDirectory } from '../../support/processes.ts'
+import { encodePlaces, sourcePlace } from '../../../../src/core/ports/node/source-places.ts'
+import { temporaryDirectory } from '../../../support/processes.ts'
 
 const { path: directory, remove } = temporaryDirectory()
 afterAll(remove)

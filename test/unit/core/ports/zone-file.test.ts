@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { timeZone } from '../../../src/base/time-zone.ts'
-import { decodeZoneFile } from '../../../src/ports/node/zone-file.ts'
+import { timeZone } from '../../../../src/core/base/time-zone.ts'
+import { decodeZoneFile } from '../../../../src/core/ports/node/zone-file.ts'
 
 const zones = [
   'Asia/Tokyo',

@@ -1,8 +1,8 @@
 // Parsing in steps gives what the `yaml` package gives for the whole text, wherever a step ends.
 import { expect, it } from 'vitest'
 import { isAlias, isMap, isSeq, parseAllDocuments } from 'yaml'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { firstDocument } from '../../../src/yaml/documents.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { firstDocument } from '../../../../src/core/yaml/documents.ts'
 
 function described(node, itemsOf) {
   if (node === null) return null

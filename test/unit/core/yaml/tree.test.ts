@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { parseYaml } from '../../../src/yaml/tree.ts'
-import type { YamlNode } from '../../../src/yaml/tree.ts'
+import { parseYaml } from '../../../../src/core/yaml/tree.ts'
+import type { YamlNode } from '../../../../src/core/yaml/tree.ts'
 
 /** Maps as objects, scalars as the text they hold. */
 function plain(node: YamlNode): unknown {

@@ -1,7 +1,7 @@
 // AWS and its services.
 import { expect } from 'vitest'
-import type { ServedRequest } from '../../../src/ports/simulated/http.ts'
-import { checkExamples } from '../../support/discovery/examples.ts'
+import type { ServedRequest } from '../../../../src/core/ports/simulated/http.ts'
+import { checkExamples } from '../../../support/discovery/examples.ts'
 
 const aws = 'region: eu-west-2, access_key: AK, secret_key: SK'
 const action = (request: ServedRequest): string => /\.(\w+)$/.exec(request.headers['x-amz-target'] ?? '')![1]!

@@ -1,11 +1,11 @@
 // A cloud that answers 429 when it is asked too often: the refresh waits as it is told, and ends with all targets.
 import { expect, it } from 'vitest'
-import { Secret } from '../../../src/base/secret.ts'
-import { Collection } from '../../../src/discovery/kubernetes/collection.ts'
-import { openMechanism } from '../../../src/discovery/open.ts'
-import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import type { TargetGroup } from '../../../src/model/target-group.ts'
-import { discoveryBench } from '../../support/discovery/discovery.ts'
+import { Secret } from '../../../../src/core/base/secret.ts'
+import { Collection } from '../../../../src/ingest/discovery/kubernetes/collection.ts'
+import { openMechanism } from '../../../../src/ingest/discovery/open.ts'
+import { defaultHttpClientOptions } from '../../../../src/core/model/http-options.ts'
+import type { TargetGroup } from '../../../../src/core/model/target-group.ts'
+import { discoveryBench } from '../../../support/discovery/discovery.ts'
 
 const json = (value: unknown) => ({ status: 200, body: new TextEncoder().encode(JSON.stringify(value)) })
 const nic = { properties: { primary: true, ipConfigurations: [{ properties: { privateIPAddress: '10.0.0.1' } }] } }

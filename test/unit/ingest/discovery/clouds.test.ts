@@ -1,6 +1,6 @@
 // Clouds whose APIs are plain lists of servers.
 import { expect } from 'vitest'
-import { checkExamples } from '../../support/discovery/examples.ts'
+import { checkExamples } from '../../../support/discovery/examples.ts'
 
 const scaleway =
   'project_id: 11111111-2222-3333-4444-555555555555, access_key: SCW00000000000000000, secret_key: 11111111-2222-3333-4444-555555555555'

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { Secret } from '../../../src/base/secret.ts'
-import { consulDiscovery } from '../../../src/discovery/mechanisms/consul.ts'
-import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import type { TargetGroup } from '../../../src/model/target-group.ts'
-import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
-import { discoveryBench, targetsOf } from '../../support/discovery/discovery.ts'
+import { Secret } from '../../../../src/core/base/secret.ts'
+import { consulDiscovery } from '../../../../src/ingest/discovery/mechanisms/consul.ts'
+import { defaultHttpClientOptions } from '../../../../src/core/model/http-options.ts'
+import type { TargetGroup } from '../../../../src/core/model/target-group.ts'
+import type { ServedResponse, ServedRequest } from '../../../../src/core/ports/simulated/http.ts'
+import { discoveryBench, targetsOf } from '../../../support/discovery/discovery.ts'
 
 const base = {
   kind: 'consul',

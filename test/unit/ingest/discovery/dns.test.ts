@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { dnsDiscovery } from '../../../src/discovery/mechanisms/dns.ts'
-import type { TargetGroup } from '../../../src/model/target-group.ts'
-import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
+import { dnsDiscovery } from '../../../../src/ingest/discovery/mechanisms/dns.ts'
+import type { TargetGroup } from '../../../../src/core/model/target-group.ts'
+import { discoveryBench, targetsOf, type DiscoveryBench } from '../../../support/discovery/discovery.ts'
 
 function run(bench: DiscoveryBench, options) {
   const groups = new Map<string, TargetGroup>()

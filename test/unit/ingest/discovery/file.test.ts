@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { fileDiscovery } from '../../../src/discovery/mechanisms/file.ts'
-import { glob } from '../../../src/discovery/glob.ts'
-import type { TargetGroup } from '../../../src/model/target-group.ts'
-import { diskError, nodeDisk } from '../../../src/ports/node/disk.ts'
-import type { Watcher } from '../../../src/ports/watcher.ts'
-import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
+import { fileDiscovery } from '../../../../src/ingest/discovery/mechanisms/file.ts'
+import { glob } from '../../../../src/ingest/discovery/glob.ts'
+import type { TargetGroup } from '../../../../src/core/model/target-group.ts'
+import { diskError, nodeDisk } from '../../../../src/core/ports/node/disk.ts'
+import type { Watcher } from '../../../../src/core/ports/watcher.ts'
+import { discoveryBench, targetsOf, type DiscoveryBench } from '../../../support/discovery/discovery.ts'
 
 let directory: string
 let stops: (() => void)[]

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { httpDiscovery } from '../../../src/discovery/mechanisms/http.ts'
-import type { TargetGroup } from '../../../src/model/target-group.ts'
-import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
-import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
-import { parseConfig } from '../../../src/config/prometheus-config.ts'
-import { memoryFiles } from '../../support/config-files.ts'
+import { httpDiscovery } from '../../../../src/ingest/discovery/mechanisms/http.ts'
+import type { TargetGroup } from '../../../../src/core/model/target-group.ts'
+import { defaultHttpClientOptions } from '../../../../src/core/model/http-options.ts'
+import type { ServedResponse, ServedRequest } from '../../../../src/core/ports/simulated/http.ts'
+import { discoveryBench, targetsOf, type DiscoveryBench } from '../../../support/discovery/discovery.ts'
+import { parseConfig } from '../../../../src/config/prometheus-config.ts'
+import { memoryFiles } from '../../../support/config-files.ts'
 
 const url = 'http://sd:8080/targets'
 const json = (value: unknown, type = 'application/json'): ServedResponse => ({

@@ -1,6 +1,6 @@
 // Programs that manage machines and know what runs on them.
 import { expect } from 'vitest'
-import { checkExamples } from '../../support/discovery/examples.ts'
+import { checkExamples } from '../../../support/discovery/examples.ts'
 
 const struct = (fields: Record<string, string>) =>
   `<value><struct>${Object.entries(fields)

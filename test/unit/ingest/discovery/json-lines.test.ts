@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { LineReader } from '../../../src/discovery/kubernetes/json-lines.ts'
+import { LineReader } from '../../../../src/ingest/discovery/kubernetes/json-lines.ts'
 
 it('reads lines that arrive in a reused Buffer of any size', () => {
   const expected = ['{"name":"größe"}', '{}', '{"name":"other"}']

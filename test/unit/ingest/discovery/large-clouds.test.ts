@@ -1,6 +1,6 @@
 // Clouds that want a login first.
 import { expect } from 'vitest'
-import { checkExamples } from '../../support/discovery/examples.ts'
+import { checkExamples } from '../../../support/discovery/examples.ts'
 
 const keystone = {
   token: {

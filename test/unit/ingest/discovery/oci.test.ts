@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { ociUrl } from '../../../src/cloud/oci-regions.ts'
-import type { ServedRequest } from '../../../src/ports/simulated/http.ts'
-import { checkExamples } from '../../support/discovery/examples.ts'
+import { ociUrl } from '../../../../src/core/cloud/oci-regions.ts'
+import type { ServedRequest } from '../../../../src/core/ports/simulated/http.ts'
+import { checkExamples } from '../../../support/discovery/examples.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-oci-'))
 afterAll(() => rmSync(directory, { recursive: true }))

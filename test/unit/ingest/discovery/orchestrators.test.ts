@@ -1,6 +1,6 @@
 // What runs where: container engines, schedulers and registries of services.
 import { expect } from 'vitest'
-import { checkExamples } from '../../support/discovery/examples.ts'
+import { checkExamples } from '../../../support/discovery/examples.ts'
 
 const tasks = [{ id: 't', host: 'agent', ports: [31000], ipAddresses: [{ ipAddress: '10.0.0.3' }] }]
 

@@ -1,6 +1,6 @@
 // Everything that these clouds say of a machine is optional, even to themselves: what is missing gives no label,
 // and what has no address gives no target.
-import { checkExamples } from '../../support/discovery/examples.ts'
+import { checkExamples } from '../../../support/discovery/examples.ts'
 
 const aws = 'region: eu-west-2, access_key: AK, secret_key: SK'
 const instances = (...list: string[]): string =>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { parseTargetGroups } from '../../../src/discovery/target-file.ts'
-import { targetsOf } from '../../support/discovery/discovery.ts'
+import { utf8Bytes } from '../../../../src/core/base/bytes.ts'
+import { parseTargetGroups } from '../../../../src/ingest/discovery/target-file.ts'
+import { targetsOf } from '../../../support/discovery/discovery.ts'
 
 type Row = [format: 'json' | 'yaml', text: string, targets: string[] | string]
 

@@ -1,9 +1,9 @@
 // The choice between the servers of an HA pair: simulated pairs first, then each threshold from both sides.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { PairRows, verdict } from '../../../src/pairs/series-state.ts'
-import { judgeWithoutElection } from '../../../src/pairs/older-series-rule.ts'
-import { flawsOf, pairFaults, pairSamples } from '../../support/storage/ha-pair.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { PairRows, verdict } from '../../../../src/ingest/ha-pairs/series-state.ts'
+import { judgeWithoutElection } from '../../../../src/ingest/ha-pairs/older-series-rule.ts'
+import { flawsOf, pairFaults, pairSamples } from '../../../support/storage/ha-pair.ts'
 
 const seeds = process.env['LONG'] === '1' ? 2_000 : 30
 

@@ -1,12 +1,12 @@
 // The memory of elections, and their absence while a hive has older nodes. test/sim/ha-pair-model.test.ts tests their
 // results.
 import { expect, it } from 'vitest'
-import { Elections } from '../../../src/pairs/election/elections.ts'
-import { TargetElection } from '../../../src/pairs/election/target-election.ts'
-import { roleOfSample } from '../../../src/pairs/election/terms.ts'
-import { origin } from '../../../src/model/senders/sample-origin.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { Receiving } from '../../../src/server/prometheus/receiving.ts'
+import { Elections } from '../../../../src/ingest/ha-pairs/election/elections.ts'
+import { TargetElection } from '../../../../src/ingest/ha-pairs/election/target-election.ts'
+import { roleOfSample } from '../../../../src/ingest/ha-pairs/election/terms.ts'
+import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { Receiving } from '../../../../src/server/prometheus/receiving.ts'
 
 function claim(replica: string, times: number[], more = {}) {
   const probe = { rank: 1, times, values: times.map(() => 1) }

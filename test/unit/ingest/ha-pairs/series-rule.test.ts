@@ -1,14 +1,14 @@
 // The state of a series of an HA pair, under drawn samples: in order and late, from either role, with markers.
 import { createHash } from 'node:crypto'
 import { expect, it } from 'vitest'
-import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { unpacked } from '../../../protocols/bus/batch-parts.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { origin } from '../../../src/model/senders/sample-origin.ts'
-import { judgeOlderSample } from '../../../src/pairs/older-elected-rule.ts'
-import { judgeWithElection } from '../../../src/pairs/series-rule.ts'
-import { PairRows } from '../../../src/pairs/series-state.ts'
-import { judgeSteadySample } from '../../../src/pairs/steady-samples.ts'
+import { decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import { unpacked } from '../../../../protocols/bus/batch-parts.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
+import { judgeOlderSample } from '../../../../src/ingest/ha-pairs/older-elected-rule.ts'
+import { judgeWithElection } from '../../../../src/ingest/ha-pairs/series-rule.ts'
+import { PairRows } from '../../../../src/ingest/ha-pairs/series-state.ts'
+import { judgeSteadySample } from '../../../../src/ingest/ha-pairs/steady-samples.ts'
 
 /** 100 samples for each of 60 series. The higher a series' number, the more of its samples are unusual. */
 function drawnSamples() {

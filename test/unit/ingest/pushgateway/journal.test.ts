@@ -1,16 +1,21 @@
 // The bytes that the Pushgateway stores, and when they are durable.
 import { expect, it, vi } from 'vitest'
-import { readPushedText } from '../../../protocols/exposition/families.ts'
-import { readGob } from '../../../protocols/gob/gob-read.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { compareText } from '../../../src/model/labels.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { groupKey } from '../../../src/pushgateway/grouping.ts'
-import { Persistence, readGroups, readVersionedGroups, writeGroups } from '../../../src/pushgateway/persistence.ts'
-import { PushStore } from '../../../src/pushgateway/store.ts'
-import { initialVersions } from '../../../src/pushgateway/versions.ts'
-import { loggerInto } from '../../support/observed.ts'
-import { afterPowerCut, crashesDuring, watchOpenFiles } from '../../support/storage/disk-checks.ts'
+import { readPushedText } from '../../../../protocols/exposition/families.ts'
+import { readGob } from '../../../../protocols/gob/gob-read.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { compareText } from '../../../../src/core/model/labels.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { groupKey } from '../../../../src/ingest/pushgateway/grouping.ts'
+import {
+  Persistence,
+  readGroups,
+  readVersionedGroups,
+  writeGroups,
+} from '../../../../src/ingest/pushgateway/persistence.ts'
+import { PushStore } from '../../../../src/ingest/pushgateway/store.ts'
+import { initialVersions } from '../../../../src/ingest/pushgateway/versions.ts'
+import { loggerInto } from '../../../support/observed.ts'
+import { afterPowerCut, crashesDuring, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 
 const pushTo = (store, job) =>
   store.push(

@@ -1,11 +1,11 @@
 // The Pushgateway's file when it is damaged, or cannot be written.
 import { expect, it } from 'vitest'
-import { readPushedText } from '../../../protocols/exposition/families.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { Persistence } from '../../../src/pushgateway/persistence.ts'
-import { PushStore } from '../../../src/pushgateway/store.ts'
+import { readPushedText } from '../../../../protocols/exposition/families.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { Persistence } from '../../../../src/ingest/pushgateway/persistence.ts'
+import { PushStore } from '../../../../src/ingest/pushgateway/store.ts'
 
 async function start(disk) {
   const store = new PushStore(() => null, true)

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { readPushedText } from '../../../protocols/exposition/families.ts'
-import { PushStore } from '../../../src/pushgateway/store.ts'
+import { readPushedText } from '../../../../protocols/exposition/families.ts'
+import { PushStore } from '../../../../src/ingest/pushgateway/store.ts'
 
 const group = (job, instance = 'a') => new Map(Object.entries({ instance, job }))
 const open = (bytesMax = 1 << 20) => new PushStore(() => null, true, undefined, bytesMax)

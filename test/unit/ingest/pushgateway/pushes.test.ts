@@ -1,10 +1,10 @@
 // Pushes and scrapes over HTTP: names and label values outside ASCII, and paths as clients write them.
 import { afterEach, expect, it, onTestFinished } from 'vitest'
-import { parsePushgatewayFlags } from '../../../src/config/pushgateway-flags.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { PushgatewayServer } from '../../../src/server/pushgateway/server.ts'
-import { readPushedText, writePushedProtobuf } from '../../../protocols/exposition/families.ts'
-import { temporaryDirectory } from '../../support/processes.ts'
+import { parsePushgatewayFlags } from '../../../../src/config/pushgateway-flags.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { PushgatewayServer } from '../../../../src/server/pushgateway/server.ts'
+import { readPushedText, writePushedProtobuf } from '../../../../protocols/exposition/families.ts'
+import { temporaryDirectory } from '../../../support/processes.ts'
 
 const servers = []
 afterEach(() => Promise.all(servers.splice(0).map((server) => server.stop())))

@@ -1,16 +1,16 @@
 // Three replicated Pushgateways, compared with a single one that gets all requests.
 import { expect, it } from 'vitest'
-import { readPushedText, writePushedText } from '../../../protocols/exposition/families.ts'
-import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
-import { silentLogger as logger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { DrainRecord } from '../../../src/pushgateway/drains.ts'
-import { Persistence } from '../../../src/pushgateway/persistence.ts'
-import { PushReplication } from '../../../src/pushgateway/replication.ts'
-import { PushStore } from '../../../src/pushgateway/store.ts'
-import { repetitions } from '../../support/long-tests.ts'
+import { readPushedText, writePushedText } from '../../../../protocols/exposition/families.ts'
+import { utf8Bytes, utf8Text } from '../../../../src/core/base/bytes.ts'
+import { silentLogger as logger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { promisesOnly, simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { DrainRecord } from '../../../../src/ingest/pushgateway/drains.ts'
+import { Persistence } from '../../../../src/ingest/pushgateway/persistence.ts'
+import { PushReplication } from '../../../../src/ingest/pushgateway/replication.ts'
+import { PushStore } from '../../../../src/ingest/pushgateway/store.ts'
+import { repetitions } from '../../../support/long-tests.ts'
 
 const numbers = [0, 1, 2]
 const hourMs = 3_600_000

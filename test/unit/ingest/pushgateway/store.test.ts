@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { readGroupPath } from '../../../src/pushgateway/grouping.ts'
-import { Persistence } from '../../../src/pushgateway/persistence.ts'
-import { PushStore } from '../../../src/pushgateway/store.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { readGroupPath } from '../../../../src/ingest/pushgateway/grouping.ts'
+import { Persistence } from '../../../../src/ingest/pushgateway/persistence.ts'
+import { PushStore } from '../../../../src/ingest/pushgateway/store.ts'
 import {
   escapeFamily,
   readPushedProtobuf,
   readPushedText,
   writePushedProtobuf,
   writePushedText,
-} from '../../../protocols/exposition/families.ts'
-import { readGob } from '../../../protocols/gob/gob-read.ts'
-import { metricJson } from '../../../src/api/pushgateway/group-json.ts'
+} from '../../../../protocols/exposition/families.ts'
+import { readGob } from '../../../../protocols/gob/gob-read.ts'
+import { metricJson } from '../../../../src/web/api/pushgateway/group-json.ts'
 
 const bytes = (text) => new TextEncoder().encode(text)
 const text = (families) => new TextDecoder().decode(writePushedText(families))

@@ -1,13 +1,13 @@
 // Requests of OpenTelemetry, and what is stored of them.
 import { describe, expect, it } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import type { OtlpOptions } from '../../../protocols/otlp/decoder.ts'
-import { protobufOfJson } from '../../../protocols/otlp/json.ts'
-import { OtlpReceiver } from '../../../src/write-receiver/otlp.ts'
-import { appended, MemoryAppender } from '../../support/memory-appender.ts'
-import { attributes, cumulative, delta, nanos, requestOf } from '../../support/otlp.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import type { OtlpOptions } from '../../../../protocols/otlp/decoder.ts'
+import { protobufOfJson } from '../../../../protocols/otlp/json.ts'
+import { OtlpReceiver } from '../../../../src/ingest/receiver/otlp.ts'
+import { appended, MemoryAppender } from '../../../support/memory-appender.ts'
+import { attributes, cumulative, delta, nanos, requestOf } from '../../../support/otlp.ts'
 
 const nowMs = 1_700_000_000_000
 const defaults: OtlpOptions = {

@@ -1,15 +1,15 @@
 // What the receiver does with replica labels before samples reach the storage.
 import { expect, it } from 'vitest'
-import { decodeTable, encodeTable } from '../../../protocols/bus/cluster-table.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
-import { WriteReceiver } from '../../../src/write-receiver/remote-write.ts'
-import { silentLogger as logger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { taggedReplica, untagged } from '../../../src/model/senders/replica-tag.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { origin } from '../../../src/model/senders/sample-origin.ts'
-import { Receiving } from '../../../src/server/prometheus/receiving.ts'
-import { compressed, encodeV1, RecordingAppender } from '../../support/remote-write.ts'
+import { decodeTable, encodeTable } from '../../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../../protocols/bus/older-members.ts'
+import { WriteReceiver } from '../../../../src/ingest/receiver/remote-write.ts'
+import { silentLogger as logger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { taggedReplica, untagged } from '../../../../src/core/model/senders/replica-tag.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
+import { Receiving } from '../../../../src/server/prometheus/receiving.ts'
+import { compressed, encodeV1, RecordingAppender } from '../../../support/remote-write.ts'
 
 function receiverOf(labels: string[]) {
   const state = { isSupported: true, unexpected: [], replicas: [], appender: new RecordingAppender() }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { SeriesCache } from '../../../protocols/remote/series-cache.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { isLong } from '../../support/long-tests.ts'
+import { SeriesCache } from '../../../../protocols/remote/series-cache.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { isLong } from '../../../support/long-tests.ts'
 
 type Options = Partial<ConstructorParameters<typeof SeriesCache>[0]>
 function open(options: Options = {}): { cache: SeriesCache; released: number[] } {

@@ -1,9 +1,9 @@
 // Staleness markers leave the process with exactly the bits that Prometheus looks for.
 import { expect, it } from 'vitest'
-import { encodeReadResponse } from '../../../protocols/remote/read.ts'
-import { unsnappy } from '../../../protocols/remote/snappy.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
+import { encodeReadResponse } from '../../../../protocols/remote/read.ts'
+import { unsnappy } from '../../../../protocols/remote/snappy.ts'
+import { staleNaN } from '../../../../src/core/model/staleness.ts'
+import { staleHistogram } from '../../../../src/storage/tsdb/chunks/histogram.ts'
 
 it.each([0x7ff00000, 0x7ff80000])(
   'remote read of a float and a histogram from another thread, with upper bits %d',

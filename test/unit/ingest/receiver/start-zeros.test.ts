@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { StartZeros } from '../../../protocols/remote/start-zeros.ts'
-import { WriteColumns } from '../../../protocols/remote/write-columns.ts'
+import { StartZeros } from '../../../../protocols/remote/start-zeros.ts'
+import { WriteColumns } from '../../../../protocols/remote/write-columns.ts'
 
 it.each([
   [2000, []],

@@ -1,17 +1,17 @@
 // From the builders of remote-write requests to the receiver,
 // with requests on both sides of the sizes at which their tables and buffers change.
 import { expect, it } from 'vitest'
-import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
-import { WriteReceiver, writeMessages } from '../../../src/write-receiver/remote-write.ts'
-import { WriteRequestV1, WriteRequestV2 } from '../../../protocols/remote/write-request.ts'
-import { viewOf } from '../../../src/base/byte-ranges.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { printSeries } from '../../../src/model/labels.ts'
-import { MemoryAppender } from '../../support/memory-appender.ts'
-import { halves } from '../../support/tsdb/floats.ts'
-import { expectSameLines, modelSeed, numberedLabels } from '../../support/tsdb/series-model.ts'
+import { encodeSnappy } from '../../../../protocols/remote/snappy.ts'
+import { WriteReceiver, writeMessages } from '../../../../src/ingest/receiver/remote-write.ts'
+import { WriteRequestV1, WriteRequestV2 } from '../../../../protocols/remote/write-request.ts'
+import { viewOf } from '../../../../src/core/base/byte-ranges.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { printSeries } from '../../../../src/core/model/labels.ts'
+import { MemoryAppender } from '../../../support/memory-appender.ts'
+import { halves } from '../../../support/tsdb/floats.ts'
+import { expectSameLines, modelSeed, numberedLabels } from '../../../support/tsdb/series-model.ts'
 
 function receiverOf(appender: MemoryAppender): WriteReceiver {
   const options = {

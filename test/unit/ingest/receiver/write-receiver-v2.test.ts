@@ -1,11 +1,11 @@
 // What becomes of requests of version 2 of remote write.
 import { describe, expect, it } from 'vitest'
-import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
-import type { WriteOutcome } from '../../../src/write-receiver/remote-write.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { printLabels } from '../../../src/model/labels.ts'
-import { compressed, encodeV2, type WireSeries } from '../../support/remote-write.ts'
-import { metric, nowMs, ok, openReceiver, up, v2 } from '../../support/write-receiver.ts'
+import { ProtoWriter } from '../../../../protocols/remote/protobuf.ts'
+import type { WriteOutcome } from '../../../../src/ingest/receiver/remote-write.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { printLabels } from '../../../../src/core/model/labels.ts'
+import { compressed, encodeV2, type WireSeries } from '../../../support/remote-write.ts'
+import { metric, nowMs, ok, openReceiver, up, v2 } from '../../../support/write-receiver.ts'
 
 describe('remote write 2.0', () => {
   const written = (samples: number, histograms = 0, exemplars = 0): WriteOutcome => ({

@@ -1,13 +1,13 @@
 // What becomes of remote-write requests: the columns they end in, and the answers senders get.
 import protobuf from 'protobufjs'
 import { describe, expect, it } from 'vitest'
-import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
-import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { printLabels } from '../../../src/model/labels.ts'
-import { isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
-import { compressed, encodeV1, encodeV2, type WireSeries } from '../../support/remote-write.ts'
-import { metric, nowMs, ok, openReceiver, up, v1, v2 } from '../../support/write-receiver.ts'
+import { encodeSnappy } from '../../../../protocols/remote/snappy.ts'
+import { ProtoWriter } from '../../../../protocols/remote/protobuf.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { printLabels } from '../../../../src/core/model/labels.ts'
+import { isStaleAt, staleNaN } from '../../../../src/core/model/staleness.ts'
+import { compressed, encodeV1, encodeV2, type WireSeries } from '../../../support/remote-write.ts'
+import { metric, nowMs, ok, openReceiver, up, v1, v2 } from '../../../support/write-receiver.ts'
 
 describe('remote write 1.x', () => {
   it('writes every sample of every series, and opens a series once', async () => {

@@ -1,9 +1,9 @@
 // The bounds of the metadata that senders write.
 import { expect, it } from 'vitest'
-import { RecentMetrics, WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
-import { limits } from '../../../src/base/limits.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { Scope } from '../../../src/model/scope.ts'
+import { RecentMetrics, WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
+import { limits } from '../../../../src/core/base/limits.ts'
+import { equals } from '../../../../src/core/model/matcher.ts'
+import { Scope } from '../../../../src/core/model/scope.ts'
 
 const entry = (metric: string, help = 'Help.') => ({ metric, type: 'gauge', help, unit: '' })
 

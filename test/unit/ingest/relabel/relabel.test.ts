@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
-import { compileMetadataRelabel, compileRelabel } from '../../../src/relabel/relabel.ts'
-import type { RelabelRule } from '../../../src/relabel/rule.ts'
-import { relabelRule } from '../../support/default-options.ts'
+import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
+import { compileMetadataRelabel, compileRelabel } from '../../../../src/ingest/relabel/relabel.ts'
+import type { RelabelRule } from '../../../../src/ingest/relabel/rule.ts'
+import { relabelRule } from '../../../support/default-options.ts'
 
 type Row = [
   name: string,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { takeSlices } from '../../../src/base/slices.ts'
-import { appendSteps } from '../../../src/scrape/append-steps.ts'
-import { BatchBuilder } from '../../../src/scrape/batch.ts'
+import { takeSlices } from '../../../../src/core/base/slices.ts'
+import { appendSteps } from '../../../../src/ingest/scrape/append-steps.ts'
+import { BatchBuilder } from '../../../../src/ingest/scrape/batch.ts'
 
 it('a large append that is cancelled closes its transaction, and leaves no rejection unhandled', async () => {
   const batch = new BatchBuilder()

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { BufferPool } from '../../../src/scrape/buffers.ts'
+import { BufferPool } from '../../../../src/ingest/scrape/buffers.ts'
 
 it.each([
   [1 << 19, true],

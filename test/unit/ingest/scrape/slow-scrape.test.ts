@@ -1,16 +1,16 @@
 // Scrapes with so many new lines that they take more than one slice: others run in between, and the result is the same.
 import { expect, it } from 'vitest'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { BodyMemory } from '../../../src/ports/body-buffer.ts'
-import { compileRelabel } from '../../../src/relabel/relabel.ts'
-import { BufferPool } from '../../../src/scrape/buffers.ts'
-import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
-import { populateTarget } from '../../../src/scrape/target.ts'
-import { jobDependencies } from '../../../src/scrape/dependencies.ts'
-import { TargetScrape } from '../../../src/scrape/target-scrape.ts'
-import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
-import { MemoryAppender } from '../../support/memory-appender.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { BodyMemory } from '../../../../src/core/ports/body-buffer.ts'
+import { compileRelabel } from '../../../../src/ingest/relabel/relabel.ts'
+import { BufferPool } from '../../../../src/ingest/scrape/buffers.ts'
+import { scrapeMetrics } from '../../../../src/ingest/scrape/metrics.ts'
+import { populateTarget } from '../../../../src/ingest/scrape/target.ts'
+import { jobDependencies } from '../../../../src/ingest/scrape/dependencies.ts'
+import { TargetScrape } from '../../../../src/ingest/scrape/target-scrape.ts'
+import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../../support/default-options.ts'
+import { MemoryAppender } from '../../../support/memory-appender.ts'
 
 /** Every look at the clock takes as long as a slice. */
 class SlowClock {

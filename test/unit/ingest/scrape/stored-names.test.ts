@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { StoredNames } from '../../../src/scrape/stored-names.ts'
+import { StoredNames } from '../../../../src/ingest/scrape/stored-names.ts'
 
 it.each([
   [[], ['a']],

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { compileRelabel } from '../../../src/relabel/relabel.ts'
-import { type RelabelRule } from '../../../src/relabel/rule.ts'
-import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
-import { type ScrapeOptions } from '../../../src/scrape/options.ts'
-import { SampleLabels } from '../../../src/scrape/sample-labels.ts'
-import { fnv1a64, offsetSeed, populateTarget, slotOffset } from '../../../src/scrape/target.ts'
-import { defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
+import { compileRelabel } from '../../../../src/ingest/relabel/relabel.ts'
+import { type RelabelRule } from '../../../../src/ingest/relabel/rule.ts'
+import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
+import { type ScrapeOptions } from '../../../../src/ingest/scrape/options.ts'
+import { SampleLabels } from '../../../../src/ingest/scrape/sample-labels.ts'
+import { fnv1a64, offsetSeed, populateTarget, slotOffset } from '../../../../src/ingest/scrape/target.ts'
+import { defaultScrapeOptions, relabelRule } from '../../../support/default-options.ts'
 
 function populate(
   own: Record<string, string>,

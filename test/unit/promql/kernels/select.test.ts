@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { quantileOf, quantileOfAny } from '../../../src/kernels/over-time.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { quantileOf, quantileOfAny } from '../../../../src/promql/kernels/over-time.ts'
 
 it('quantiles of numbers in any order are those of sorted ones', () => {
   const rng = seededRng(1)

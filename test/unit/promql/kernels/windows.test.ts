@@ -1,9 +1,14 @@
 // Every sliding kernel against the plain definition, window by window, over values that are hard for it.
 import { expect, it } from 'vitest'
-import { countEvents, extrapolatedGrowth } from '../../../src/kernels/counter.ts'
-import { extremeOverTime, quantileOverTime, sumOverTime, varianceOverTime } from '../../../src/kernels/over-time.ts'
-import { guessErrorMax, newestSamples, windowBounds, WindowFrame } from '../../../src/kernels/window.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { countEvents, extrapolatedGrowth } from '../../../../src/promql/kernels/counter.ts'
+import {
+  extremeOverTime,
+  quantileOverTime,
+  sumOverTime,
+  varianceOverTime,
+} from '../../../../src/promql/kernels/over-time.ts'
+import { guessErrorMax, newestSamples, windowBounds, WindowFrame } from '../../../../src/promql/kernels/window.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
 
 type Kind = 'whole' | 'fraction' | 'wild' | 'huge'
 const wild = [NaN, Infinity, -Infinity, 0, -0, 1, 2]

@@ -16,7 +16,7 @@ import {
 } from '../../../../protocols/alertmanager/silence.ts'
 import { msToNs, nsToMs } from '../../../../protocols/alertmanager/timestamp.ts'
 import { ProtoWriter } from '../../../../protocols/remote/protobuf.ts'
-import { xxhash64 } from '../../../../src/base/xxhash64.ts'
+import { xxhash64 } from '../../../../src/core/base/xxhash64.ts'
 
 const stockSilence = Buffer.from(
   '740a6a0a2463623964613034352d346332302d343362332d393837352d383730313064336332616334120c080312036a6f621a03617c6212071201781a02c3bc1a0c088b8c92d9061080' +

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { plainReading } from '../../../protocols/exposition/entries.ts'
-import { readEntries } from '../../../protocols/exposition/read.ts'
-import { readPushedText, writePushedProtobuf, writePushedText } from '../../../protocols/exposition/families.ts'
+import { plainReading } from '../../../../protocols/exposition/entries.ts'
+import { readEntries } from '../../../../protocols/exposition/read.ts'
+import { readPushedText, writePushedProtobuf, writePushedText } from '../../../../protocols/exposition/families.ts'
 
 it.each([
   ['a label value is "le"', 'histogram\nx_bucket{a="le",le="+Inf"} 2\nx_sum{a="le"} 3\nx_count{a="le"} 2'],

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { Fingerprint } from '../../../protocols/exposition/fingerprint.ts'
-import { sharedBytesMax, sharedText } from '../../../protocols/exposition/shared-texts.ts'
-import { viewOf } from '../../../src/base/byte-ranges.ts'
+import { Fingerprint } from '../../../../protocols/exposition/fingerprint.ts'
+import { sharedBytesMax, sharedText } from '../../../../protocols/exposition/shared-texts.ts'
+import { viewOf } from '../../../../src/core/base/byte-ranges.ts'
 
 it('similar labels collide in either half of a fingerprint no more often than random numbers', () => {
   const count = 100_000

@@ -1,11 +1,11 @@
 // Protobuf expositions, and the matrix of classic, native and converted histograms.
 import { describe, expect, it } from 'vitest'
-import type { Histogram } from '../../../src/model/histogram.ts'
-import { printLabels } from '../../../src/model/labels.ts'
-import { limitHistogram, schemaOfFactor } from '../../../src/scrape/histogram-limits.ts'
-import { plainReading, type MetricEntry, type ReadOptions } from '../../../protocols/exposition/entries.ts'
-import { readEntries } from '../../../protocols/exposition/read.ts'
-import { encodeFamilies, protoTypes, type ProtoFamily, type ProtoHistogram } from '../../support/metric-family.ts'
+import type { Histogram } from '../../../../src/core/model/histogram.ts'
+import { printLabels } from '../../../../src/core/model/labels.ts'
+import { limitHistogram, schemaOfFactor } from '../../../../src/ingest/scrape/histogram-limits.ts'
+import { plainReading, type MetricEntry, type ReadOptions } from '../../../../protocols/exposition/entries.ts'
+import { readEntries } from '../../../../protocols/exposition/read.ts'
+import { encodeFamilies, protoTypes, type ProtoFamily, type ProtoHistogram } from '../../../support/metric-family.ts'
 
 function printHistogram(h: Histogram): string {
   const spans = (list: Histogram['positiveSpans']): string =>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { openCursor } from '../../../protocols/exposition/read.ts'
-import { protoTypes } from '../../support/metric-family.ts'
-import { bodyOf } from '../../twin/ingestion/bodies.ts'
+import { openCursor } from '../../../../protocols/exposition/read.ts'
+import { protoTypes } from '../../../support/metric-family.ts'
+import { bodyOf } from '../../../twin/ingestion/bodies.ts'
 
 function fingerprints(labelSets) {
   const metrics = labelSets.map((labels) => ({ labels, value: 1 }))

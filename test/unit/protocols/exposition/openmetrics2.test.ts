@@ -1,9 +1,9 @@
 // OpenMetrics 2.0: what its lines become, and what is refused.
 import { expect, it } from 'vitest'
-import { limits } from '../../../src/base/limits.ts'
-import { plainReading } from '../../../protocols/exposition/entries.ts'
-import { readEntries } from '../../../protocols/exposition/read.ts'
-import { printSeries } from '../../../src/model/labels.ts'
+import { limits } from '../../../../src/core/base/limits.ts'
+import { plainReading } from '../../../../protocols/exposition/entries.ts'
+import { readEntries } from '../../../../protocols/exposition/read.ts'
+import { printSeries } from '../../../../src/core/model/labels.ts'
 
 const read = (text, options = {}) => [
   ...readEntries(new TextEncoder().encode(`${text}# EOF\n`), 'openmetrics2', {

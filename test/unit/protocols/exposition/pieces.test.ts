@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { plainReading, readTextEntries, type MetricEntry } from '../../../protocols/exposition/entries.ts'
-import { readTextPieces, textOf } from '../../../protocols/exposition/pieces.ts'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { messageOf } from '../../../src/base/errors.ts'
+import { plainReading, readTextEntries, type MetricEntry } from '../../../../protocols/exposition/entries.ts'
+import { readTextPieces, textOf } from '../../../../protocols/exposition/pieces.ts'
+import { utf8Bytes } from '../../../../src/core/base/bytes.ts'
+import { messageOf } from '../../../../src/core/base/errors.ts'
 
 /** Everything up to the end, or to a problem, whose text comes last. */
 function gathered(entries: Iterable<MetricEntry>): (MetricEntry | string)[] {

@@ -1,10 +1,10 @@
 // The text formats, entry by entry: what Prometheus takes and what it refuses.
 import { describe, expect, it } from 'vitest'
-import { printLabels } from '../../../src/model/labels.ts'
-import { plainReading, readTextEntries, type MetricEntry } from '../../../protocols/exposition/entries.ts'
-import { escapeName, unescapeName } from '../../../protocols/exposition/names.ts'
-import { parseNumber, printBoundLabel, readSimpleNumber } from '../../../protocols/exposition/numbers.ts'
-import { seededRng } from '../../../src/base/rng.ts'
+import { printLabels } from '../../../../src/core/model/labels.ts'
+import { plainReading, readTextEntries, type MetricEntry } from '../../../../protocols/exposition/entries.ts'
+import { escapeName, unescapeName } from '../../../../protocols/exposition/names.ts'
+import { parseNumber, printBoundLabel, readSimpleNumber } from '../../../../protocols/exposition/numbers.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
 
 function print(item: MetricEntry): string {
   if (item.kind === 'type') return `TYPE ${item.family} ${item.type}`

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { acceptHeader, formatOf } from '../../../protocols/exposition/formats.ts'
-import { checkOpenMetrics } from '../../../protocols/exposition/openmetrics-strict.ts'
-import { FamilyWriter, writeFamilies, writtenFormat } from '../../../protocols/exposition/write.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { acceptHeader, formatOf } from '../../../../protocols/exposition/formats.ts'
+import { checkOpenMetrics } from '../../../../protocols/exposition/openmetrics-strict.ts'
+import { FamilyWriter, writeFamilies, writtenFormat } from '../../../../protocols/exposition/write.ts'
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 

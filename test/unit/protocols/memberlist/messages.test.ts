@@ -18,7 +18,7 @@ import {
   encodeStreamMessage,
   type StreamMessage,
 } from '../../../../protocols/memberlist/streams.ts'
-import { ByteWriter } from '../../../../src/base/bytes.ts'
+import { ByteWriter } from '../../../../src/core/base/bytes.ts'
 import { compressLzw } from '../../../support/alertmanager/lzw.ts'
 
 /** What Go 1.26 makes of 100,000 bytes with repetitions is 62,615 bytes with this digest. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { readExemplars } from '../../../protocols/otlp/exemplars.ts'
-import { ProtoReader, ProtoWriter } from '../../../protocols/remote/protobuf.ts'
+import { readExemplars } from '../../../../protocols/otlp/exemplars.ts'
+import { ProtoReader, ProtoWriter } from '../../../../protocols/remote/protobuf.ts'
 
 it.each([
   [128, true],

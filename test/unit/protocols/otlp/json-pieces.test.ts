@@ -1,7 +1,7 @@
 // A text that is parsed in pieces gives the same value as JSON.parse.
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { itemsOf, membersOf, parseInPieces } from '../../../protocols/otlp/json-pieces.ts'
+import { itemsOf, membersOf, parseInPieces } from '../../../../protocols/otlp/json-pieces.ts'
 
 function whole(value) {
   const items = itemsOf(value)

@@ -5,7 +5,7 @@ import {
   unitName,
   type NamedKind,
   type NamingOptions,
-} from '../../../protocols/otlp/names.ts'
+} from '../../../../protocols/otlp/names.ts'
 
 const options = (
   translationStrategy: NamingOptions['translationStrategy'],

@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs'
 import { describe, expect, it } from 'vitest'
-import { ProtoReader, ProtoWriter } from '../../../protocols/remote/protobuf.ts'
+import { ProtoReader, ProtoWriter } from '../../../../protocols/remote/protobuf.ts'
 
 describe('protobuf reader and writer', () => {
   const numbers = [

@@ -6,9 +6,9 @@ import {
   encodeSnappy,
   snappyLength,
   unsnappy,
-} from '../../../protocols/remote/snappy.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
+} from '../../../../protocols/remote/snappy.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { utf8Bytes } from '../../../../src/core/base/bytes.ts'
 
 const snappyjs = createRequire(import.meta.url)('snappyjs') as {
   compress(bytes: Uint8Array): Uint8Array

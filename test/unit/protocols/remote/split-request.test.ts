@@ -1,8 +1,8 @@
 // A request that was refused for some of its samples is sent in parts.
 import { expect, it } from 'vitest'
-import { splitRequest } from '../../../protocols/remote/split-request.ts'
-import { compressed, encodeV1, encodeV2 } from '../../support/remote-write.ts'
-import { nowMs, openReceiver, v1, v2 } from '../../support/write-receiver.ts'
+import { splitRequest } from '../../../../protocols/remote/split-request.ts'
+import { compressed, encodeV1, encodeV2 } from '../../../support/remote-write.ts'
+import { nowMs, openReceiver, v1, v2 } from '../../../support/write-receiver.ts'
 
 const series = ['a', 'b', 'c'].map((name, i) => ({ labels: [['__name__', name]], samples: [[i, nowMs]] }))
 

@@ -1,17 +1,17 @@
 // Saving one rule of a group as the draft page sends it, and the limits of a save.
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { silentLogger as logger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { openFolder } from '../../../src/documents/kinds.ts'
-import { DocumentStore } from '../../../src/documents/store.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
-import { rulerBackend } from '../../../src/ruler/ruler.ts'
-import { SavedGroups } from '../../../src/ruler/saved-groups.ts'
-import { ruleGroup } from '../../../src/ui/pages/draft/draft-rule.ts'
-import { slicingClock } from '../../support/virtual-clock.ts'
+import { silentLogger as logger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { openFolder } from '../../../../src/config/saved/kinds.ts'
+import { DocumentStore } from '../../../../src/config/saved/store.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { allFeatures } from '../../../../src/promql/parse/parse.ts'
+import { ruleChecks } from '../../../../src/server/prometheus/rule-checks.ts'
+import { rulerBackend } from '../../../../src/server/saved-rules/ruler.ts'
+import { SavedGroups } from '../../../../src/server/saved-rules/saved-groups.ts'
+import { ruleGroup } from '../../../../src/web/ui/pages/draft/draft-rule.ts'
+import { slicingClock } from '../../../support/virtual-clock.ts'
 
 const address = { tenant: 'shop', namespace: 'n', name: 'g', author: '' }
 let checked = 0

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
-import { Tracing } from '../../../src/tracing/tracing.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedNetwork } from '../../../../src/core/ports/simulated/http.ts'
+import { Tracing } from '../../../../src/server/tracing/tracing.ts'
 
 it.each([
   ['nothing', () => {}, true],

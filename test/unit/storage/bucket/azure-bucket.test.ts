@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { azureSignature } from '../../../src/history/buckets/azure-signature.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedNetwork, type HostHandler } from '../../../src/ports/simulated/http.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { azuriteKey } from '../../support/buckets/azurite.ts'
-import { azureYaml, bucketOf, testPorts } from '../../support/buckets/objstore.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { azureSignature } from '../../../../src/storage/bucket/clients/azure-signature.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { simulatedNetwork, type HostHandler } from '../../../../src/core/ports/simulated/http.ts'
+import { nodeClock } from '../../../../src/core/ports/node/clock.ts'
+import { azuriteKey } from '../../../support/buckets/azurite.ts'
+import { azureYaml, bucketOf, testPorts } from '../../../support/buckets/objstore.ts'
 
 const refuse = (status: number, code: string, headers = {}) => ({
   status,

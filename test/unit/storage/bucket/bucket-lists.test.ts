@@ -1,15 +1,15 @@
 // A list that ends early or is malformed is an error, for every kind of bucket.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { uploadOf } from '../../../src/history/buckets/bucket.ts'
-import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { nodeKeys } from '../../../src/ports/node/keys.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
-import { azureYaml, bucketOf, s3Yaml, testPorts } from '../../support/buckets/objstore.ts'
-import { ociHost } from '../../support/buckets/oci-host.ts'
-import { swiftHost } from '../../support/buckets/swift-host.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { uploadOf } from '../../../../src/storage/bucket/clients/bucket.ts'
+import { DirectoryBucket } from '../../../../src/storage/bucket/clients/directory.ts'
+import { nodeClock } from '../../../../src/core/ports/node/clock.ts'
+import { nodeKeys } from '../../../../src/core/ports/node/keys.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../../../src/core/ports/simulated/http.ts'
+import { azureYaml, bucketOf, s3Yaml, testPorts } from '../../../support/buckets/objstore.ts'
+import { ociHost } from '../../../support/buckets/oci-host.ts'
+import { swiftHost } from '../../../support/buckets/swift-host.ts'
 
 const ociUser = `tenancy_ocid: t, user_ocid: u, fingerprint: f, privatekey: ${JSON.stringify(nodeKeys().newPair().privateKey)}`
 /** The settings, the host on the simulated network, and its handler of logins. */

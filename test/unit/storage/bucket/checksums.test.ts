@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { checkBlock } from '../../../src/history/blocks/check.ts'
-import { findDamage } from '../../../src/history/blocks/checksums.ts'
-import { CatalogReader } from '../../../src/history/catalog.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { HistoryWorld, hour } from '../../support/buckets/history.ts'
+import { checkBlock } from '../../../../src/storage/bucket/blocks/check.ts'
+import { findDamage } from '../../../../src/storage/bucket/blocks/checksums.ts'
+import { CatalogReader } from '../../../../src/storage/bucket/catalog.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { HistoryWorld, hour } from '../../../support/buckets/history.ts'
 
 const rows = ['a', 'b', 'c'].map((name) => ({
   labels: { __name__: name },

@@ -1,11 +1,11 @@
 // Which samples of a bucket a query reads: the resolution, and the series of Thanos Receive and of Mimir.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { History } from '../../../src/history/history.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { hour } from '../../support/buckets/history.ts'
-import { differences, outside, QueryWorld, truth, within } from '../../support/buckets/queries.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { History } from '../../../../src/storage/bucket/history.ts'
+import { nodeClock } from '../../../../src/core/ports/node/clock.ts'
+import { hour } from '../../../support/buckets/history.ts'
+import { differences, outside, QueryWorld, truth, within } from '../../../support/buckets/queries.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
 
 const minute = 60_000
 const range = { startMs: 31 * minute, endMs: 4 * hour, stepMs: 30 * minute }

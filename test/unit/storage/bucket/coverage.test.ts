@@ -1,6 +1,6 @@
 // A node of a hive combines its own list of the bucket with the record of the node that uploads.
 import { expect, it } from 'vitest'
-import { knownLosses, noCoverage, uncoveredBy } from '../../../src/history/coverage.ts'
+import { knownLosses, noCoverage, uncoveredBy } from '../../../../src/storage/bucket/coverage.ts'
 
 const window = { startMs: 100, endMs: 199 }
 const block = (state) => ({

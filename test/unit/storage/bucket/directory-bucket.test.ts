@@ -1,11 +1,11 @@
 // A directory as a bucket, on a disk that can lose power or go away. test/conformance/bucket.test.ts has the contract
 // of all buckets.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { DirectoryBucket } from '../../../../src/storage/bucket/clients/directory.ts'
+import { makeDurableDirectory } from '../../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 
 const sourceOf = (bytes) => ({
   sizeBytes: bytes.length,

@@ -1,10 +1,10 @@
 // Queries over downsampled blocks give about what the samples behind them give, at any zoom, and go on over the edge to
 // raw samples.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { downsample } from '../../support/buckets/downsample.ts'
-import { hour } from '../../support/buckets/history.ts'
-import { differences, histogramOf, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { downsample } from '../../../support/buckets/downsample.ts'
+import { hour } from '../../../support/buckets/history.ts'
+import { differences, histogramOf, QueryWorld, truth, within, type Series } from '../../../support/buckets/queries.ts'
 
 const minute = 60_000
 const rng = seededRng(3)

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { decodeDownsampled, type Aggregate } from '../../../src/history/downsampling/downsampled.ts'
-import { coverRange } from '../../../src/history/cover.ts'
-import type { HistoryBlock } from '../../../src/history/blocks/description.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { downsampledChunk } from '../../support/buckets/downsample.ts'
+import { decodeDownsampled, type Aggregate } from '../../../../src/storage/bucket/downsampling/downsampled.ts'
+import { coverRange } from '../../../../src/storage/bucket/block-choice.ts'
+import type { HistoryBlock } from '../../../../src/storage/bucket/blocks/description.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { downsampledChunk } from '../../../support/buckets/downsample.ts'
 
 type Points = readonly (readonly [time: number, value: number])[]
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { decodeParts } from '../../../src/history/downsampling/downsampled.ts'
-import { Downsampler } from '../../../src/history/downsampling/downsampler.ts'
-import { counterReset, type Histogram } from '../../../src/model/histogram.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
-import { downsample } from '../../support/buckets/downsample.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { decodeParts } from '../../../../src/storage/bucket/downsampling/downsampled.ts'
+import { Downsampler } from '../../../../src/storage/bucket/downsampling/downsampler.ts'
+import { counterReset, type Histogram } from '../../../../src/core/model/histogram.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import type { ChunkData } from '../../../../src/storage/tsdb/chunks/encode.ts'
+import { downsample } from '../../../support/buckets/downsample.ts'
 
 const minute = 60_000
 const fiveMinutes = 300_000

@@ -1,13 +1,13 @@
 // Windows that cannot be collected, as with a damaged block, must not hold up the others: retention waits for their
 // upload.
 import { expect, it } from 'vitest'
-import { Shipping } from '../../../src/history/service/shipping.ts'
-import { HistoryState } from '../../../src/history/service/state.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { Shipping } from '../../../../src/storage/bucket/service/shipping.ts'
+import { HistoryState } from '../../../../src/storage/bucket/service/state.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 
 const rangeMs = 7_200_000
 const numbers = (from, to) => Array.from({ length: to - from }, (_, i) => from + i)

@@ -1,15 +1,15 @@
 // Everyday events that interrupt an upload are not logged as faults.
 import { expect, it } from 'vitest'
-import { BlockCompaction } from '../../../src/storage/worker/block-compaction.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { holding } from '../../../src/history/identity/standing.ts'
-import { startUploadLoop } from '../../../src/history/service/upload-loop.ts'
-import { wholeUlid } from '../../../src/tsdb/compact/whole-blocks.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { BlockCompaction } from '../../../../src/storage/shards/worker/block-compaction.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { holding } from '../../../../src/storage/bucket/identity/standing.ts'
+import { startUploadLoop } from '../../../../src/storage/bucket/service/upload-loop.ts'
+import { wholeUlid } from '../../../../src/storage/tsdb/compact/whole-blocks.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 function recording() {
   const faults: string[] = []

@@ -1,15 +1,15 @@
 // Blocks of other servers, the delete delay, and the tools that mark and remove blocks.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { cleanBucket, markBlocks } from '../../../src/cli/tool/bucket-cleanup.ts'
-import { uploadOf } from '../../../src/history/buckets/bucket.ts'
-import { CatalogReader } from '../../../src/history/catalog.ts'
-import { History } from '../../../src/history/history.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { ended, HistoryWorld, hour } from '../../support/buckets/history.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { cleanBucket, markBlocks } from '../../../../src/cli/tool/bucket-cleanup.ts'
+import { uploadOf } from '../../../../src/storage/bucket/clients/bucket.ts'
+import { CatalogReader } from '../../../../src/storage/bucket/catalog.ts'
+import { History } from '../../../../src/storage/bucket/history.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { ended, HistoryWorld, hour } from '../../../support/buckets/history.ts'
 
 const day = 24 * hour
 const retention = { raw: 30 * day, fiveMinutes: 30 * day, hour: 30 * day }

@@ -1,11 +1,11 @@
 // Queries over the bucket and the storage give what one source with all samples gives, and report what cannot be read.
 import { describe, expect, it } from 'vitest'
-import { matchersOf } from '../../../src/history/service/local-series.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { labelValue } from '../../../src/model/labels.ts'
-import { compileMatchers } from '../../../src/model/matching.ts'
-import { hour } from '../../support/buckets/history.ts'
-import { differences, histogramOf, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
+import { matchersOf } from '../../../../src/storage/bucket/service/local-series.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { labelValue } from '../../../../src/core/model/labels.ts'
+import { compileMatchers } from '../../../../src/core/model/matching.ts'
+import { hour } from '../../../support/buckets/history.ts'
+import { differences, histogramOf, QueryWorld, truth, within, type Series } from '../../../support/buckets/queries.ts'
 
 const minute = 60_000
 const rng = seededRng(11)

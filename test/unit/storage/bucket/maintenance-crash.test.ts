@@ -1,17 +1,17 @@
 // Downsampling and retention are interrupted at each step: samples are counted before and after, and the next runs
 // complete the work.
 import { expect, it } from 'vitest'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { CatalogReader } from '../../../src/history/catalog.ts'
-import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { History } from '../../../src/history/history.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { ended, HistoryWorld, hour, readSamples } from '../../support/buckets/history.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { CatalogReader } from '../../../../src/storage/bucket/catalog.ts'
+import { DirectoryBucket } from '../../../../src/storage/bucket/clients/directory.ts'
+import { History } from '../../../../src/storage/bucket/history.ts'
+import { makeDurableDirectory } from '../../../../src/core/ports/disk.ts'
+import { simulatedClock, type SimulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { ended, HistoryWorld, hour, readSamples } from '../../../support/buckets/history.ts'
 
 const day = 24 * hour
 const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { History } from '../../../src/history/history.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { HistoryWorld, hour } from '../../support/buckets/history.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { DirectoryBucket } from '../../../../src/storage/bucket/clients/directory.ts'
+import { History } from '../../../../src/storage/bucket/history.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { HistoryWorld, hour } from '../../../support/buckets/history.ts'
 
 const rows = (time: number) => [{ labels: { __name__: 'up' }, samples: [[time, 1]] as [number, number][] }]
 

@@ -1,12 +1,12 @@
 // Remote read of the server {cluster="eu", replica="a"}, whose older samples are only in the bucket.
 import { describe, expect, it } from 'vitest'
-import { printSeries } from '../../../src/model/labels.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { isStaleAt } from '../../../src/model/staleness.ts'
-import { decodeChunk } from '../../../src/tsdb/chunks/decode.ts'
-import { hour } from '../../support/buckets/history.ts'
-import { histogramOf, outside, QueryWorld, within } from '../../support/buckets/queries.ts'
+import { printSeries } from '../../../../src/core/model/labels.ts'
+import { equals } from '../../../../src/core/model/matcher.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { isStaleAt } from '../../../../src/core/model/staleness.ts'
+import { decodeChunk } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import { hour } from '../../../support/buckets/history.ts'
+import { histogramOf, outside, QueryWorld, within } from '../../../support/buckets/queries.ts'
 
 const minute = 60_000
 const times = Array.from({ length: 6 * 60 }, (_, i) => i * minute + 7_000)

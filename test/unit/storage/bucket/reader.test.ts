@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import type { Matcher } from '../../../src/model/matcher.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { readCatalog, writeCatalog } from '../../../src/history/catalog-file.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { CatalogReader } from '../../../src/history/catalog.ts'
-import { HistoryWorld, hour, readText } from '../../support/buckets/history.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import type { Matcher } from '../../../../src/core/model/matcher.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { readCatalog, writeCatalog } from '../../../../src/storage/bucket/catalog-file.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { CatalogReader } from '../../../../src/storage/bucket/catalog.ts'
+import { HistoryWorld, hour, readText } from '../../../support/buckets/history.ts'
 
 const up: Matcher = { name: '__name__', kind: '=', value: 'up' }
 const external = labelsFromObject({ cluster: 'eu' })

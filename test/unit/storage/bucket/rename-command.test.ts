@@ -1,8 +1,8 @@
 // Users paste the command that a server suggests after a change of its external labels.
 import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
-import { withBucket } from '../../../src/cli/tool/bucket.ts'
-import { duplicateWarning, renameQuestion } from '../../../src/history/identity/renames.ts'
+import { withBucket } from '../../../../src/cli/tool/bucket.ts'
+import { duplicateWarning, renameQuestion } from '../../../../src/storage/bucket/identity/renames.ts'
 
 it.each([renameQuestion, duplicateWarning])('gives a shell each label as one argument', (message) => {
   const [, flags] = /run "promhive tool bucket rename (.*)" with the --objstore.config-file/.exec(

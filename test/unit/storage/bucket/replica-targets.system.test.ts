@@ -1,9 +1,9 @@
 // In a bucket, all series of a target come from one replica at a time, so that a changed label is never absent or
 // doubled.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { differences, outside, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
-import { repetitions } from '../../support/long-tests.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { differences, outside, QueryWorld, truth, within, type Series } from '../../../support/buckets/queries.ts'
+import { repetitions } from '../../../support/long-tests.ts'
 
 const stepMs = 30_000
 const endMs = 3_600_000

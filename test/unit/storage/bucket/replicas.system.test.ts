@@ -1,8 +1,8 @@
 // Two servers that scrape the same targets are one to queries: no gap while either had data, and no false reset or
 // burst of a counter.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { hour } from '../../support/buckets/history.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { hour } from '../../../support/buckets/history.ts'
 import {
   differences,
   histogramOf,
@@ -11,8 +11,8 @@ import {
   truth,
   within,
   type Series,
-} from '../../support/buckets/queries.ts'
-import { repetitions } from '../../support/long-tests.ts'
+} from '../../../support/buckets/queries.ts'
+import { repetitions } from '../../../support/long-tests.ts'
 
 const minute = 60_000
 const endMs = 12 * hour

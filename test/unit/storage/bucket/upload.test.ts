@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { uploadBlock } from '../../../src/history/blocks/upload.ts'
-import { HistoryWorld } from '../../support/buckets/history.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { uploadBlock } from '../../../../src/storage/bucket/blocks/upload.ts'
+import { HistoryWorld } from '../../../support/buckets/history.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 it('does not complete a block whose file becomes shorter during the upload', async () => {
   const { disk, bucket } = new HistoryWorld()

@@ -1,17 +1,17 @@
 // The name, bounds and exemptions of the block for the window from 100 to before 200, beside blocks that cannot be
 // read.
 import { expect, it } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { parseExemptions } from '../../../src/history/blocks/exemptions.ts'
-import { isPatch } from '../../../src/history/blocks/patches.ts'
-import { prepareUpload } from '../../../src/history/window.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { readMeta } from '../../../src/tsdb/block/meta.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { parseExemptions } from '../../../../src/storage/bucket/blocks/exemptions.ts'
+import { isPatch } from '../../../../src/storage/bucket/blocks/patches.ts'
+import { prepareUpload } from '../../../../src/storage/bucket/window.ts'
+import { equals } from '../../../../src/core/model/matcher.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { readMeta } from '../../../../src/storage/tsdb/block/meta.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 const entryOf = (more) => ({
   markedForDeletionMs: null,

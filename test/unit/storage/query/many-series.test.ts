@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { remotePart } from '../../../src/query/remote-read/series-part.ts'
+import { remotePart } from '../../../../src/storage/query/remote-read/series-part.ts'
 
 it('remote read takes more series than a call can have arguments', () => {
   const values = Float64Array.of(1)

@@ -1,13 +1,13 @@
 // Who gets the queries' memory, and when. The pool has 100 MiB, of which a large query of a client may use 80.
 import { expect, it } from 'vitest'
-import { MemoryQueue } from '../../../src/storage/main/memory-queue.ts'
-import { QuerySlots } from '../../../src/query/query-slots.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { ThreadMemory, youngGarbageBytes } from '../../../src/base/query-memory/account.ts'
-import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { ReservedBody } from '../../../src/ports/reserved-body.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { MemoryQueue } from '../../../../src/storage/shards/main/memory-queue.ts'
+import { QuerySlots } from '../../../../src/storage/query/query-slots.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { ThreadMemory, youngGarbageBytes } from '../../../../src/core/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup, priorities } from '../../../../src/core/base/query-memory/pool.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { ReservedBody } from '../../../../src/core/ports/reserved-body.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 const MiB = 1 << 20
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { stableFeatures } from '../../../src/promql/parse/parse.ts'
-import { DrivenWorker } from '../../support/storage/driven-worker.ts'
+import { stableFeatures } from '../../../../src/promql/parse/parse.ts'
+import { DrivenWorker } from '../../../support/storage/driven-worker.ts'
 
 it.each(['query', 'queryStart'])('%s stops planning at the timeout', (operation) => {
   const worker = new DrivenWorker()

@@ -1,11 +1,11 @@
 // The hints in a remote read, as the other server decodes them.
 import { expect, it } from 'vitest'
-import { hintsOf } from '../../../src/query/remote-read/hints.ts'
-import { protoFile } from '../../../protocols/proto-file.ts'
-import { encodeReadRequest } from '../../../protocols/remote/read-client.ts'
-import { unsnappy } from '../../../protocols/remote/snappy.ts'
-import { parseExpr, stableFeatures } from '../../../src/promql/parse/parse.ts'
-import { plan } from '../../../src/promql/plan/plan.ts'
+import { hintsOf } from '../../../../src/storage/query/remote-read/hints.ts'
+import { protoFile } from '../../../../protocols/proto-file.ts'
+import { encodeReadRequest } from '../../../../protocols/remote/read-client.ts'
+import { unsnappy } from '../../../../protocols/remote/snappy.ts'
+import { parseExpr, stableFeatures } from '../../../../src/promql/parse/parse.ts'
+import { plan } from '../../../../src/promql/plan/plan.ts'
 
 const request = protoFile(`
   message Request { repeated Query queries = 1; }

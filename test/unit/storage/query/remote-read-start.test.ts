@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { wholeFromMs } from '../../../src/query/remote-read/local-start.ts'
+import { wholeFromMs } from '../../../../src/storage/query/remote-read/local-start.ts'
 
 it.each([
   ['nothing but a head', [], 7],

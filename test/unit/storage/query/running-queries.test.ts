@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { RunningQueries } from '../../../src/query/running-queries.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
+import { RunningQueries } from '../../../../src/storage/query/running-queries.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
 
 it('knows what runs, stops it, and remembers the slowest of an hour, each text once', () => {
   const queries = new RunningQueries()

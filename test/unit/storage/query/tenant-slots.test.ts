@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { TenantSlots } from '../../../src/query/tenant-slots.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { matcherOfValues, tenantsOf } from '../../../src/model/scope.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { TenantSlots } from '../../../../src/storage/query/tenant-slots.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { matcherOfValues, tenantsOf } from '../../../../src/core/model/scope.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 it('lets only the tenant at its limit wait, and counts a query for each of its tenants', async () => {
   const clock = simulatedClock(0)

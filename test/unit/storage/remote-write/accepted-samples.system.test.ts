@@ -1,8 +1,8 @@
 // Remote write sends what the shard has accepted, and a sample that the receiver may refuse costs no other one.
 import { expect, it } from 'vitest'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
-import { resumed, sending, url } from '../../support/storage/sending.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { staleHistogram } from '../../../../src/storage/tsdb/chunks/histogram.ts'
+import { resumed, sending, url } from '../../../support/storage/sending.ts'
 
 const hourMs = 3_600_000
 const unknown = { decisions: async () => ({ until: Infinity, records: null }) }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { ClassicSeries } from '../../../src/remote-write/classic-series.ts'
-import { ClassicHistogram } from '../../../src/model/histogram-classic.ts'
-import { printSeries } from '../../../src/model/labels.ts'
+import { ClassicSeries } from '../../../../src/storage/remote-write/classic-series.ts'
+import { ClassicHistogram } from '../../../../src/core/model/histogram-classic.ts'
+import { printSeries } from '../../../../src/core/model/labels.ts'
 
 const histogramOf = (buckets) => {
   const classic = new ClassicHistogram()

@@ -1,7 +1,7 @@
 // The storage accepts new samples at once after a clock that was ahead has been set back, so remote write must send
 // them.
 import { expect, it } from 'vitest'
-import { sending, url } from '../../support/storage/sending.ts'
+import { sending, url } from '../../../support/storage/sending.ts'
 
 it.each([2, 48])('sends new samples after the clock was %i hours ahead', async (hours) => {
   const world = sending()

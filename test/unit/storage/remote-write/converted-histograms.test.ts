@@ -1,9 +1,9 @@
 // `convert_nhcb_to_classic`: the classic series end when their histogram no longer has custom buckets.
 import { expect, it } from 'vitest'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { customBucketsSchema } from '../../../src/model/histogram.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
-import { sending, url } from '../../support/storage/sending.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { customBucketsSchema } from '../../../../src/core/model/histogram.ts'
+import { staleHistogram } from '../../../../src/storage/tsdb/chunks/histogram.ts'
+import { sending, url } from '../../../support/storage/sending.ts'
 
 const exponential = {
   ...staleHistogram,

@@ -1,13 +1,13 @@
 // The times for which other servers are asked without `read_recent`.
 import { expect, it } from 'vitest'
-import { decodeReadRequest } from '../../../protocols/remote/read.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { createRemoteRead } from '../../../src/server/prometheus/role-parts.ts'
-import { planRetention } from '../../../src/tsdb/compact/plan.ts'
+import { decodeReadRequest } from '../../../../protocols/remote/read.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { equals } from '../../../../src/core/model/matcher.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { createRemoteRead } from '../../../../src/server/prometheus/role-parts.ts'
+import { planRetention } from '../../../../src/storage/tsdb/compact/plan.ts'
 
 const hour = 3_600_000
 

@@ -1,9 +1,9 @@
 // A record stores floats and native histograms separately. Remote write must still send each series in the order of
 // time.
 import { expect, it } from 'vitest'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
-import { resumed, sending, url } from '../../support/storage/sending.ts'
+import { staleNaN } from '../../../../src/core/model/staleness.ts'
+import { staleHistogram } from '../../../../src/storage/tsdb/chunks/histogram.ts'
+import { resumed, sending, url } from '../../../support/storage/sending.ts'
 
 const histogram = {
   ...staleHistogram,

@@ -1,16 +1,16 @@
 // Where an endpoint without stored progress begins in a log whose progress was lost.
 import { expect, it } from 'vitest'
-import { RemoteWrite } from '../../../src/remote-write/manager.ts'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { silentLogger as logger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { loadConfig } from '../../../src/config/prometheus-config.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
-import { memoryFiles } from '../../support/config-files.ts'
+import { RemoteWrite } from '../../../../src/storage/remote-write/manager.ts'
+import { WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import { silentLogger as logger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { loadConfig } from '../../../../src/config/prometheus-config.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../../../src/core/ports/simulated/http.ts'
+import { memoryFiles } from '../../../support/config-files.ts'
 
 it('sends the old records to the first endpoints, but not to one that a reload adds', async () => {
   const clock = simulatedClock(1.7e12)

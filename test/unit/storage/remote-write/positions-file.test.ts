@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { PositionsFile } from '../../../src/remote-write/positions-file.ts'
-import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { PositionsFile } from '../../../../src/storage/remote-write/positions-file.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 
 const directory = '/data/promhive/remote-write'
 const at = (offset) => ({ done: [Float64Array.of(offset, 0)], sending: [Float64Array.of(offset, 1)] })

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ProgressNote } from '../../../src/remote-write/progress-note.ts'
-import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ProgressNote } from '../../../../src/storage/remote-write/progress-note.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 
 it('writes the newest note durably to two files in turn, and keeps the last good one after a failure', async () => {
   const disk = simulatedDisk(seededRng(1))

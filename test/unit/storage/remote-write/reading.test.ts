@@ -1,7 +1,7 @@
 // Which entries an endpoint sends after a restart: those of the request that was under way, then those behind it, then
 // all.
 import { expect, it } from 'vitest'
-import { begun, isToSend, readTo, repeated } from '../../../src/remote-write/reading.ts'
+import { begun, isToSend, readTo, repeated } from '../../../../src/storage/remote-write/reading.ts'
 
 // two write shards, one log shard: record and entry
 const done = [Float64Array.of(10, 2), Float64Array.of(12, 0)]

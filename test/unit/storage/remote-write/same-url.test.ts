@@ -1,6 +1,6 @@
 // Unnamed entries of `remote_write` may have the same URL, for example one for each tenant of a receiver.
 import { expect, it } from 'vitest'
-import { sending, url } from '../../support/storage/sending.ts'
+import { sending, url } from '../../../support/storage/sending.ts'
 
 const tenant = (name: string) => ({
   url,

@@ -1,6 +1,6 @@
 // The counter of samples that remote write has read belongs to the process, and outlives its endpoints.
 import { expect, it } from 'vitest'
-import { sending, url } from '../../support/storage/sending.ts'
+import { sending, url } from '../../../support/storage/sending.ts'
 
 it('keeps counting after a reload has changed the endpoint', async () => {
   const world = sending()

@@ -1,10 +1,10 @@
 // Which stored progress a section of `remote_write` continues from after a restart.
 import { expect, it } from 'vitest'
-import { SplitSending } from '../../../src/replication/sending/split-sending.ts'
-import { encodeSent } from '../../../src/replication/sending/sent-positions.ts'
-import { loadConfig } from '../../../src/config/prometheus-config.ts'
-import { matchProgress, wantedSections } from '../../../src/remote-write/sections.ts'
-import { memoryFiles } from '../../support/config-files.ts'
+import { SplitSending } from '../../../../src/replication/sending/split-sending.ts'
+import { encodeSent } from '../../../../src/replication/sending/sent-positions.ts'
+import { loadConfig } from '../../../../src/config/prometheus-config.ts'
+import { matchProgress, wantedSections } from '../../../../src/storage/remote-write/sections.ts'
+import { memoryFiles } from '../../../support/config-files.ts'
 
 const u = 'http://u/'
 const v = 'http://v/'

@@ -1,7 +1,7 @@
 // Version 2 of remote write sends metadata with each series, unless `metadata_config.send` is false. The stateless
 // modes always need it.
 import { expect, it } from 'vitest'
-import { sending, url } from '../../support/storage/sending.ts'
+import { sending, url } from '../../../support/storage/sending.ts'
 
 const entry = { url, protobuf_message: 'io.prometheus.write.v2.Request' }
 

@@ -1,8 +1,8 @@
 // The series of a remote-write endpoint against a Map, with labels that fill, exceed and free its pages.
 import { expect, it } from 'vitest'
-import { SentSeries } from '../../../src/remote-write/sent-series.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { expectSameLines, modelSeed, pick } from '../../support/tsdb/series-model.ts'
+import { SentSeries } from '../../../../src/storage/remote-write/sent-series.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { expectSameLines, modelSeed, pick } from '../../../support/tsdb/series-model.ts'
 
 it.each([false, true])(
   'every series keeps its labels while others come and go, shared by publishers: %s',

@@ -1,7 +1,7 @@
 // After a restart, a stateless endpoint knows the types of its backlog only when the targets have been scraped again.
 import { expect, it } from 'vitest'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { sending, url } from '../../support/storage/sending.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { sending, url } from '../../../support/storage/sending.ts'
 
 const entry = { url, protobuf_message: 'io.prometheus.write.v2.Request', mode: 'stateless' }
 

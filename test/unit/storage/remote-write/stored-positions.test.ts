@@ -1,9 +1,9 @@
 // After a restart, the reader begins at the position of the slowest write shard. That must not set back the positions
 // of the others.
 import { expect, it } from 'vitest'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { hashBytes, labelBytes } from '../../../src/model/label-bytes.ts'
-import { resumed, sending, url } from '../../support/storage/sending.ts'
+import { WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import { hashBytes, labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { resumed, sending, url } from '../../../support/storage/sending.ts'
 
 /** Two log shards with one record each. Both series belong to the first of two write shards. */
 const records = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']

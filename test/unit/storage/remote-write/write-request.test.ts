@@ -1,16 +1,16 @@
 // What a sender builds is what a receiver reads, in both versions.
 import { expect, it } from 'vitest'
-import { WriteRequestV1, WriteRequestV2 } from '../../../protocols/remote/write-request.ts'
-import { splitRequest } from '../../../protocols/remote/split-request.ts'
-import { WriteReceiver } from '../../../src/write-receiver/remote-write.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
-import { SeriesMetadata } from '../../../src/remote-write/series-metadata.ts'
-import { StatelessSeries } from '../../../src/remote-write/stateless.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { RecordingAppender } from '../../support/remote-write.ts'
-import { openReceiver } from '../../support/write-receiver.ts'
+import { WriteRequestV1, WriteRequestV2 } from '../../../../protocols/remote/write-request.ts'
+import { splitRequest } from '../../../../protocols/remote/split-request.ts'
+import { WriteReceiver } from '../../../../src/ingest/receiver/remote-write.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { isStaleAt, staleNaN } from '../../../../src/core/model/staleness.ts'
+import { SeriesMetadata } from '../../../../src/storage/remote-write/series-metadata.ts'
+import { StatelessSeries } from '../../../../src/storage/remote-write/stateless.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { RecordingAppender } from '../../../support/remote-write.ts'
+import { openReceiver } from '../../../support/write-receiver.ts'
 
 const timeMs = 1_700_000_000_000
 const histogram = {

@@ -1,7 +1,7 @@
 // An endpoint that is reloaded with unsent samples starts with its former number of write shards, which the new limits
 // may exclude.
 import { expect, it } from 'vitest'
-import { desiredWriteShards } from '../../../src/remote-write/write-shard-count.ts'
+import { desiredWriteShards } from '../../../../src/storage/remote-write/write-shard-count.ts'
 
 it.each([
   { desired: 50, now: 50, behindMs: 0, expected: 10 },

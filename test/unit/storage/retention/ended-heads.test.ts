@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { EndedHeads } from '../../../src/retention/ended-heads.ts'
-import { DenseConversion } from '../../../src/retention/dense-conversion.ts'
-import { Maintenance } from '../../../src/retention/maintenance.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { EndedHeads } from '../../../../src/storage/retention/ended-heads.ts'
+import { DenseConversion } from '../../../../src/storage/retention/dense-conversion.ts'
+import { Maintenance } from '../../../../src/storage/retention/maintenance.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 const minute = 60_000
 const directory = '/data/promhive/ended'

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { forecast } from '../../../src/retention/usage/forecast.ts'
-import { coarsened, periodsOf } from '../../../src/retention/usage/periods.ts'
-import { outlookOf } from '../../../src/ui/pages/storage/outlook.ts'
+import { forecast } from '../../../../src/storage/retention/usage/forecast.ts'
+import { coarsened, periodsOf } from '../../../../src/storage/retention/usage/periods.ts'
+import { outlookOf } from '../../../../src/web/ui/pages/storage/outlook.ts'
 
 const day = 86_400_000
 const nowMs = 1000 * day

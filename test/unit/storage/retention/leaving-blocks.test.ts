@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { LeavingBlocks } from '../../../src/retention/leaving-blocks.ts'
-import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { LeavingBlocks } from '../../../../src/storage/retention/leaving-blocks.ts'
+import type { BlockMeta } from '../../../../src/storage/tsdb/block/meta.ts'
 
 const noticeMs = 100
 

@@ -1,15 +1,15 @@
 // The workers are threads in production. Here they are a list of blocks, which have the names of their hours, such as
 // `0-2`.
 import { describe, expect, it } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { DenseConversion } from '../../../src/retention/dense-conversion.ts'
-import { Maintenance } from '../../../src/retention/maintenance.ts'
-import { importKey } from '../../../src/storage/worker/block-owners.ts'
-import { newCompaction, noStats } from '../../../src/tsdb/block/meta.ts'
-import { wholeUlid } from '../../../src/tsdb/compact/whole-blocks.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { promisesOnly, simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { DenseConversion } from '../../../../src/storage/retention/dense-conversion.ts'
+import { Maintenance } from '../../../../src/storage/retention/maintenance.ts'
+import { importKey } from '../../../../src/storage/shards/worker/block-owners.ts'
+import { newCompaction, noStats } from '../../../../src/storage/tsdb/block/meta.ts'
+import { wholeUlid } from '../../../../src/storage/tsdb/compact/whole-blocks.ts'
 
 const minute = 60_000
 const hour = 3_600_000

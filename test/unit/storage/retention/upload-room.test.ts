@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { uploadRoomBytes } from '../../../src/retention/upload-room.ts'
+import { uploadRoomBytes } from '../../../../src/storage/retention/upload-room.ts'
 
 const mib = 1 << 20
 

@@ -1,11 +1,11 @@
 // The publisher of a node, against a log that fails when told to.
 import { expect, it } from 'vitest'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
-import { LogAppender } from '../../../src/storage/main/appender.ts'
-import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { nodeClock } from '../../../../src/core/ports/node/clock.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import type { AppendOutcome, Log } from '../../../../cluster/ports.ts'
+import { LogAppender } from '../../../../src/storage/shards/main/appender.ts'
+import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'
 
 it('takes back more refs in one record than a call stack holds, also where the log failed first', async () => {
   const series = 200_000

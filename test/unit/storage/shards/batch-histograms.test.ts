@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { HistogramListWriter, unpackedHistograms } from '../../../protocols/bus/batch-histograms.ts'
-import { packed, unpacked } from '../../../protocols/bus/batch-parts.ts'
-import { ReusedBuckets, reusedBucketsMax, unpooled } from '../../../src/model/bucket-pool.ts'
-import { counterOf, histogramRunArbitrary } from '../../support/tsdb/histograms.ts'
+import { HistogramListWriter, unpackedHistograms } from '../../../../protocols/bus/batch-histograms.ts'
+import { packed, unpacked } from '../../../../protocols/bus/batch-parts.ts'
+import { ReusedBuckets, reusedBucketsMax, unpooled } from '../../../../src/core/model/bucket-pool.ts'
+import { counterOf, histogramRunArbitrary } from '../../../support/tsdb/histograms.ts'
 
 const writer = new HistogramListWriter()
 const reused = new ReusedBuckets()

@@ -1,10 +1,10 @@
 // A shard's decisions, as remote write reads them back from memory and files.
 import { expect, it } from 'vitest'
-import { DecisionReader } from '../../../src/remote-write/decision-reader.ts'
-import { DecisionJournal } from '../../../src/storage/worker/ingest/decision-journal.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { DecisionReader } from '../../../../src/storage/remote-write/decision-reader.ts'
+import { DecisionJournal } from '../../../../src/storage/shards/worker/ingest/decision-journal.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 
 function open() {
   const disk = simulatedDisk(seededRng(1))

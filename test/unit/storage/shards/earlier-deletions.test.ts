@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { smallWorld, StorageWorld } from '../../../support/storage/world.ts'
 
 it.each([
   { name: 'of 0.1.0 with deletions gets one warning', needs: '0.1.0', deletes: true, warnings: 1 },

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { GroupCommit } from '../../../src/storage/main/group-commit.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { GroupCommit } from '../../../../src/storage/shards/main/group-commit.ts'
 
 const writeMs = 20
 

@@ -1,13 +1,13 @@
 // /federate reads the newest samples in steps. Samples that arrive in its pauses must not make the response a mix of
 // two states.
 import { expect, it } from 'vitest'
-import { latestOf } from '../../../src/storage/worker/latest.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
-import { appendFloat, halves } from '../../support/tsdb/floats.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { latestOf } from '../../../../src/storage/shards/worker/latest.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
+import { appendFloat, halves } from '../../../support/tsdb/floats.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 it.each([
   [255, 0],

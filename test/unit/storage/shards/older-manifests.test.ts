@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { deletionsFor } from '../../../src/storage/shared/ledger.ts'
-import { olderFields, withLedger } from '../../../src/storage/shared/older-manifests.ts'
+import { deletionsFor } from '../../../../src/storage/shards/shared/ledger.ts'
+import { olderFields, withLedger } from '../../../../src/storage/shards/shared/older-manifests.ts'
 
 it('the losses in a manifest of release 0.3 keep exactly their deletions, and get later ones', () => {
   const collected = { startMs: 1 }

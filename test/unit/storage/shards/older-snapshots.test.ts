@@ -1,14 +1,18 @@
 // What becomes of a valid snapshot that an older version has renamed. test/sim/snapshot-recovery.test.ts has whole
 // servers.
 import { expect, it } from 'vitest'
-import { recoverSnapshots } from '../../../src/data-directory/older-snapshots.ts'
-import { emptyManifest, writeManifest } from '../../../src/storage/shared/manifest-file.ts'
-import { offerOlderProgress, olderProgress, removeOlderProgress } from '../../../src/storage/shared/older-manifests.ts'
-import { shardDirectory } from '../../../src/storage/shared/shard-files.ts'
-import { blockNames } from '../../../src/tsdb/block/directory.ts'
-import { loggerInto } from '../../support/observed.ts'
-import { afterPowerCut } from '../../support/storage/disk-checks.ts'
-import { applyNext, recordOf, startParts, windowMs } from '../../support/storage/worker-parts.ts'
+import { recoverSnapshots } from '../../../../src/storage/data-directory/older-snapshots.ts'
+import { emptyManifest, writeManifest } from '../../../../src/storage/shards/shared/manifest-file.ts'
+import {
+  offerOlderProgress,
+  olderProgress,
+  removeOlderProgress,
+} from '../../../../src/storage/shards/shared/older-manifests.ts'
+import { shardDirectory } from '../../../../src/storage/shards/shared/shard-files.ts'
+import { blockNames } from '../../../../src/storage/tsdb/block/directory.ts'
+import { loggerInto } from '../../../support/observed.ts'
+import { afterPowerCut } from '../../../support/storage/disk-checks.ts'
+import { applyNext, recordOf, startParts, windowMs } from '../../../support/storage/worker-parts.ts'
 
 const directory = shardDirectory('/data', 0)
 const nameOf = (offset) => `snapshot-${String(offset).padStart(16, '0')}`

@@ -1,19 +1,23 @@
 // What a storage passes on to its backups, and what it concludes about the origin of its own samples.
 import { expect, it, vi } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
 import {
   inheritDeletions,
   noteRunWithoutBucket,
   noteStart,
   originOf,
   unknownOriginOf,
-} from '../../../src/data-directory/origin.ts'
-import { noIdentity, readIdentityFile, writeIdentityFile } from '../../../src/history/identity/identity-file.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { readOrigin, writeOrigin } from '../../../src/storage/shared/origin-file.ts'
-import { loggerInto } from '../../support/observed.ts'
-import { afterPowerCut } from '../../support/storage/disk-checks.ts'
+} from '../../../../src/storage/data-directory/origin.ts'
+import {
+  noIdentity,
+  readIdentityFile,
+  writeIdentityFile,
+} from '../../../../src/storage/bucket/identity/identity-file.ts'
+import { makeDurableDirectory } from '../../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { readOrigin, writeOrigin } from '../../../../src/storage/shards/shared/origin-file.ts'
+import { loggerInto } from '../../../support/observed.ts'
+import { afterPowerCut } from '../../../support/storage/disk-checks.ts'
 
 const history = '/data/promhive/history'
 const labels = ['site', 'a']

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { QueriedMetrics } from '../../../src/storage/worker/queried-metrics.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { QueriedMetrics } from '../../../../src/storage/shards/worker/queried-metrics.ts'
 
 const clock = simulatedClock(1_800_000_000_000)
 const namesIn = (queried: QueriedMetrics): string[] => queried.state().names.map(([name]) => name)

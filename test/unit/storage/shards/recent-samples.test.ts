@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { hiddenMsMax } from '../../../src/storage/shared/isolation.ts'
-import { RecentSamples, ringEntriesLeast } from '../../../src/storage/worker/recent-samples.ts'
-import { SeriesCaps } from '../../../src/tsdb/head/series-caps.ts'
+import { hiddenMsMax } from '../../../../src/storage/shards/shared/isolation.ts'
+import { RecentSamples, ringEntriesLeast } from '../../../../src/storage/shards/worker/recent-samples.ts'
+import { SeriesCaps } from '../../../../src/storage/tsdb/head/series-caps.ts'
 
 /** Three series, whose refs are their numbers. Publisher 1 writes to shard 0. */
 function start() {

@@ -1,23 +1,23 @@
 // From the appender through records to shards, against a Map. Appends are smaller and larger than a record may be.
 import { expect, it } from 'vitest'
-import { LogAppender } from '../../../src/storage/main/appender.ts'
-import { Arrivals } from '../../../src/storage/worker/arrivals.ts'
-import { OpenSeries } from '../../../src/storage/main/open-series.ts'
-import { countsLength } from '../../../src/storage/shared/counts.ts'
-import { Shard } from '../../../src/storage/worker/shard.ts'
-import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import type { SampleBatch } from '../../../src/model/appender.ts'
-import { customBucketsSchema, type Histogram } from '../../../src/model/histogram.ts'
-import { decodeLabels, labelBytes } from '../../../src/model/label-bytes.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
-import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import { LogAppender } from '../../../../src/storage/shards/main/appender.ts'
+import { Arrivals } from '../../../../src/storage/shards/worker/arrivals.ts'
+import { OpenSeries } from '../../../../src/storage/shards/main/open-series.ts'
+import { countsLength } from '../../../../src/storage/shards/shared/counts.ts'
+import { Shard } from '../../../../src/storage/shards/worker/shard.ts'
+import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
+import { decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import type { SampleBatch } from '../../../../src/core/model/appender.ts'
+import { customBucketsSchema, type Histogram } from '../../../../src/core/model/histogram.ts'
+import { decodeLabels, labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../../../src/storage/tsdb/head/exemplars.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
+import { mergedSource } from '../../../../src/storage/tsdb/query/merged-source.ts'
 import {
   expectSameLines,
   expectSelection,
@@ -26,7 +26,7 @@ import {
   numberedLabels,
   sampleText,
   type ModelSeries,
-} from '../../support/tsdb/series-model.ts'
+} from '../../../support/tsdb/series-model.ts'
 
 /** What NATS takes by default. */
 const recordBytesMax = (1 << 20) - 1024

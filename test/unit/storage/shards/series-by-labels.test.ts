@@ -1,13 +1,13 @@
 // Series go into a block in the order of their labels.
 import { expect, it } from 'vitest'
-import { seriesByLabels } from '../../../src/storage/worker/series-by-labels.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { compareLabels, labelsFromObject } from '../../../src/model/labels.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
+import { seriesByLabels } from '../../../../src/storage/shards/worker/series-by-labels.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { compareLabels, labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
 
 it('gives the series of some shards, sorted as their labels are', () => {
   const rng = seededRng(5)

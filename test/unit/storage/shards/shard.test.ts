@@ -1,16 +1,16 @@
 // A shard takes a record of the log once, however often a publisher whose answer was lost has appended it.
 import { expect, it } from 'vitest'
-import { countsLength } from '../../../src/storage/shared/counts.ts'
-import { Shard } from '../../../src/storage/worker/shard.ts'
-import { markSpooled, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { encodeLabels } from '../../../src/model/label-bytes.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
+import { countsLength } from '../../../../src/storage/shards/shared/counts.ts'
+import { Shard } from '../../../../src/storage/shards/worker/shard.ts'
+import { markSpooled, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import { ByteWriter } from '../../../../src/core/base/bytes.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { encodeLabels } from '../../../../src/core/model/label-bytes.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../../../src/storage/tsdb/head/exemplars.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
 
 it('a record that comes twice is applied once, after a snapshot as well', () => {
   const open = (): Shard => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { smallBytesMax, WorkerOutbox } from '../../../src/storage/main/worker-outbox.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
+import { smallBytesMax, WorkerOutbox } from '../../../../src/storage/shards/main/worker-outbox.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
 
 it.each([[[3]], [[8]], [[0, 8]], [[3, smallBytesMax, smallBytesMax + 1, 9]]])(
   'records of %j bytes reach a worker unchanged',

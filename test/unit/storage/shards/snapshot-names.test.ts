@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { operations } from '../../../src/storage/shared/operations.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { blockNames } from '../../../src/tsdb/block/directory.ts'
-import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
+import { operations } from '../../../../src/storage/shards/shared/operations.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { blockNames } from '../../../../src/storage/tsdb/block/directory.ts'
+import { smallWorld, StorageWorld } from '../../../support/storage/world.ts'
 
 /** The block of the first worker, which has shard 0 and, with fewer workers, more of the others. */
 async function firstBlock(workers: number) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { SnapshotSchedule } from '../../../src/storage/worker/snapshot-schedule.ts'
-import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { SnapshotSchedule } from '../../../../src/storage/shards/worker/snapshot-schedule.ts'
+import { promisesOnly, simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 /**
  * A schedule over shards of so many series; snapshots taken are [shard, second]. A tail of a millisecond is worth one.

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { waitingForUpload } from '../../../src/storage/worker/uploaded-blocks.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { waitingForUpload } from '../../../../src/storage/shards/worker/uploaded-blocks.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 const meta = (ulid, level = 1) => ({ ulid, compaction: { level } })
 

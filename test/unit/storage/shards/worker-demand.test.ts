@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import {
   coldBacklogsMax,
   idleMs,
   usefulWorkers,
   WorkerDemand,
   workersForSeries,
-} from '../../../src/storage/main/worker-demand.ts'
-import { loadWindowMs, WorkerLoad } from '../../../src/storage/main/worker-load.ts'
+} from '../../../../src/storage/shards/main/worker-demand.ts'
+import { loadWindowMs, WorkerLoad } from '../../../../src/storage/shards/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
 const heavyQuery = { busy: 1, cores: 1.1, slowestMs: { query: 1_500, records: 0 } }

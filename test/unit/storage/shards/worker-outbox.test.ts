@@ -1,8 +1,8 @@
 // Which records go to a storage worker in one message, and when.
 import { expect, it } from 'vitest'
-import { unappliedBytesMax } from '../../../src/storage/main/record-backlog.ts'
-import { WorkerOutbox } from '../../../src/storage/main/worker-outbox.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { unappliedBytesMax } from '../../../../src/storage/shards/main/record-backlog.ts'
+import { WorkerOutbox } from '../../../../src/storage/shards/main/worker-outbox.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 function outbox() {
   const clock = simulatedClock()

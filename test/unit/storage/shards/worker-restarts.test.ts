@@ -1,11 +1,11 @@
 // What happens between the death of a storage worker and the end of its recovery.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import type { Compute, WorkerEntry } from '../../../src/ports/compute.ts'
-import { simulatedCompute } from '../../../src/ports/simulated/compute.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { openSeries, readAll, StorageModel } from '../../support/storage/model.ts'
-import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import type { Compute, WorkerEntry } from '../../../../src/core/ports/compute.ts'
+import { simulatedCompute } from '../../../../src/core/ports/simulated/compute.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { openSeries, readAll, StorageModel } from '../../../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../../../support/storage/world.ts'
 
 /** A storage with one worker and some samples. The next `failing` starts of a worker fail. */
 async function begin() {

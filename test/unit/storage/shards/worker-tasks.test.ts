@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { WorkerTasks } from '../../../src/storage/worker/tasks.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { WorkerTasks } from '../../../../src/storage/shards/worker/tasks.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 /** Tasks that take time on a clock of their own; turns are run one by one. */
 function rig(sliceMs = 8) {

@@ -1,14 +1,14 @@
 // The main thread's side of a storage worker, with a log and a worker that are told what to do.
 import { expect, it } from 'vitest'
-import { operations } from '../../../src/storage/shared/operations.ts'
-import { StorageWorkers } from '../../../src/storage/main/workers.ts'
-import type { FromWorker, WorkerSetup, ToWorker } from '../../../src/storage/shared/worker-protocol.ts'
-import type { Log, LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import type { WorkerPort } from '../../../src/ports/compute.ts'
-import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { simulatedCompute } from '../../../src/ports/simulated/compute.ts'
+import { operations } from '../../../../src/storage/shards/shared/operations.ts'
+import { StorageWorkers } from '../../../../src/storage/shards/main/workers.ts'
+import type { FromWorker, WorkerSetup, ToWorker } from '../../../../src/storage/shards/shared/worker-protocol.ts'
+import type { Log, LogReadFailure, LogRecord } from '../../../../cluster/ports.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import type { WorkerPort } from '../../../../src/core/ports/compute.ts'
+import { nodeClock } from '../../../../src/core/ports/node/clock.ts'
+import { simulatedCompute } from '../../../../src/core/ports/simulated/compute.ts'
 
 const shards = [0, 1]
 type Follower = Readonly<{ shard: number; handler: (record: LogRecord) => void }>

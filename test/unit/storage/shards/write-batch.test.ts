@@ -1,13 +1,13 @@
 // Write batches: what was collected comes back bit for bit, small where it can be, and broken records are refused.
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
-import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import { BatchColumns, decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { staleHigh, staleLow } from '../../../../src/core/model/staleness.ts'
+import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
+import { BatchColumns, decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
 
 type Sample = readonly [ref: number, timeMs: number, value: number]
 

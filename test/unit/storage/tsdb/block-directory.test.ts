@@ -1,9 +1,9 @@
 // Creating, opening, renaming and removing the blocks of a directory.
 import { expect, it, vi } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { makeDurableDirectory } from '../../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import {
   blockNames,
   canLink,
@@ -15,15 +15,15 @@ import {
   sweepBlockFiles,
   sweepUnfinished,
   visitBlocks,
-} from '../../../src/tsdb/block/directory.ts'
-import { makeBlockForeign, makeForeign } from '../../../src/tsdb/block/foreign.ts'
-import { newCompaction, readMeta } from '../../../src/tsdb/block/meta.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
-import { chunkEncoding } from '../../../src/tsdb/chunks/decode.ts'
-import { crashesDuring, watchOpenFiles } from '../../support/storage/disk-checks.ts'
-import { writeBlock, xorChunks } from '../../support/tsdb/blocks.ts'
+} from '../../../../src/storage/tsdb/block/directory.ts'
+import { makeBlockForeign, makeForeign } from '../../../../src/storage/tsdb/block/foreign.ts'
+import { newCompaction, readMeta } from '../../../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { BlockWriter } from '../../../../src/storage/tsdb/block/writer.ts'
+import { chunkEncoding } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import { crashesDuring, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
+import { writeBlock, xorChunks } from '../../../support/tsdb/blocks.ts'
 
 const [a, b, c, d, e, f] = [1, 2, 3, 4, 5, 6].map((timeMs) => ulidFrom(timeMs, ''))
 const description = { minTime: 0, maxTime: 9, compaction: newCompaction(a), shard: null }

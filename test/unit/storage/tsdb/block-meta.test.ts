@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
-import { encodeMeta, newCompaction, noStats, readMeta } from '../../../src/tsdb/block/meta.ts'
+import { utf8Bytes, utf8Text } from '../../../../src/core/base/bytes.ts'
+import { encodeMeta, newCompaction, noStats, readMeta } from '../../../../src/storage/tsdb/block/meta.ts'
 
 const ulid = '01JGZXQ7M4D2K8V9N3R5T6W7Y8'
 const meta = {

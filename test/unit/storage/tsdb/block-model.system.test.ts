@@ -1,19 +1,19 @@
 // Blocks against arrays, with sizes on both sides of the thresholds of the index, the page cache and the file writer.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { compareLabels, labelValue } from '../../../src/model/labels.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { Cursor } from '../../../src/tsdb/block/cursor.ts'
-import { FileWriter } from '../../../src/tsdb/block/file-writer.ts'
-import { newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { pageBytes, PageCache, PagedFile } from '../../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
-import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
-import { compactBlocks } from '../../../src/tsdb/compact/merge.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { compareLabels, labelValue } from '../../../../src/core/model/labels.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { Cursor } from '../../../../src/storage/tsdb/block/cursor.ts'
+import { FileWriter } from '../../../../src/storage/tsdb/block/file-writer.ts'
+import { newCompaction } from '../../../../src/storage/tsdb/block/meta.ts'
+import { pageBytes, PageCache, PagedFile } from '../../../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../../../src/storage/tsdb/block/reader.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { BlockWriter } from '../../../../src/storage/tsdb/block/writer.ts'
+import { encodeChunks } from '../../../../src/storage/tsdb/chunks/encode.ts'
+import { compactBlocks } from '../../../../src/storage/tsdb/compact/merge.ts'
 import {
   expectSameLines,
   expectSelection,
@@ -22,7 +22,7 @@ import {
   pick,
   randomSelector,
   type ModelSeries,
-} from '../../support/tsdb/series-model.ts'
+} from '../../../support/tsdb/series-model.ts'
 
 const isLong = process.env['LONG'] === '1'
 

@@ -1,18 +1,22 @@
 // Chunk buffers, cached label values and the two ways to find the values of some series, on both sides of their
 // thresholds.
 import { expect, it } from 'vitest'
-import { crc32c, viewBytesMin } from '../../../src/base/crc32c.ts'
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { ChunkSegmentsReader, ChunkSegmentsWriter, readBytesMin } from '../../../src/tsdb/block/chunk-segments.ts'
-import { Cursor } from '../../../src/tsdb/block/cursor.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { bufferBytes } from '../../../src/tsdb/block/read-buffers.ts'
-import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { entriesPerRead } from '../../../src/tsdb/index/label-values.ts'
-import { readAll, writeBlock, xorChunks } from '../../support/tsdb/blocks.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { crc32c, viewBytesMin } from '../../../../src/core/base/crc32c.ts'
+import { ByteWriter } from '../../../../src/core/base/bytes.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import {
+  ChunkSegmentsReader,
+  ChunkSegmentsWriter,
+  readBytesMin,
+} from '../../../../src/storage/tsdb/block/chunk-segments.ts'
+import { Cursor } from '../../../../src/storage/tsdb/block/cursor.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { bufferBytes } from '../../../../src/storage/tsdb/block/read-buffers.ts'
+import { BlockReader } from '../../../../src/storage/tsdb/block/reader.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { entriesPerRead } from '../../../../src/storage/tsdb/index/label-values.ts'
+import { readAll, writeBlock, xorChunks } from '../../../support/tsdb/blocks.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 const open = (disk, cache, rows, n = 0) =>
   BlockReader.open(disk, cache, `/data/${writeBlock(disk, '/data', rows, { ulid: ulidFrom(n, '') }).ulid}`)

@@ -1,13 +1,18 @@
 // The functions that handle all buckets of a histogram at once, against those for a single number.
 import { expect, it } from 'vitest'
-import { plainReading } from '../../../protocols/exposition/entries.ts'
-import { readProtobufEntries } from '../../../protocols/exposition/protobuf.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { ReusedBuckets, reusedBucketsMax } from '../../../src/model/bucket-pool.ts'
-import { BitReader, BitWriter } from '../../../src/tsdb/chunks/bits.ts'
-import { PackedNumbers } from '../../../src/tsdb/chunks/packed-numbers.ts'
-import { addVarbitInts, putVarbitInt, putVarbitInts, readVarbitInt } from '../../../src/tsdb/chunks/varbit.ts'
-import { encodeFamilies, protoTypes } from '../../support/metric-family.ts'
+import { plainReading } from '../../../../protocols/exposition/entries.ts'
+import { readProtobufEntries } from '../../../../protocols/exposition/protobuf.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { ReusedBuckets, reusedBucketsMax } from '../../../../src/core/model/bucket-pool.ts'
+import { BitReader, BitWriter } from '../../../../src/storage/tsdb/chunks/bits.ts'
+import { PackedNumbers } from '../../../../src/storage/tsdb/chunks/packed-numbers.ts'
+import {
+  addVarbitInts,
+  putVarbitInt,
+  putVarbitInts,
+  readVarbitInt,
+} from '../../../../src/storage/tsdb/chunks/varbit.ts'
+import { encodeFamilies, protoTypes } from '../../../support/metric-family.ts'
 
 const aroundPowers = Array.from({ length: 50 }, (_, n) =>
   [-1, 0, 1].flatMap((by) => [2 ** n + by, 0 - (2 ** n + by)]),

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import { cardinality, cardinalityOfAll } from '../../../src/tsdb/head/cardinality.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
+import { cardinality, cardinalityOfAll } from '../../../../src/storage/tsdb/head/cardinality.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 
 const newHead = () =>
   new Head(new ChunkStore(simulatedDisk(seededRng(1)), (shard) => `/${shard}`, 8 << 20), {

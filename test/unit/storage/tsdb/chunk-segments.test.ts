@@ -1,14 +1,14 @@
 // The bytes of chunk segments, their durability, and the messages for damaged ones.
 import { expect, it } from 'vitest'
-import { crc32c } from '../../../src/base/crc32c.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkSegmentsReader, ChunkSegmentsWriter } from '../../../src/tsdb/block/chunk-segments.ts'
-import { FileWriter } from '../../../src/tsdb/block/file-writer.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
+import { crc32c } from '../../../../src/core/base/crc32c.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { makeDurableDirectory } from '../../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ChunkSegmentsReader, ChunkSegmentsWriter } from '../../../../src/storage/tsdb/block/chunk-segments.ts'
+import { FileWriter } from '../../../../src/storage/tsdb/block/file-writer.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 
 const segment = 2 ** 32
 const dataOf = (length) => Buffer.alloc(length, 'abcdefg')

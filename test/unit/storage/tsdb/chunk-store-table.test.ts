@@ -1,13 +1,13 @@
 // The chunk store's accounts of entries, segments and files, with two shards.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { makeDurableDirectory } from '../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { chunkSpanMsMax, ChunkStore, chunkWindowMs } from '../../../src/tsdb/head/chunk-store.ts'
-import { afterPowerCut } from '../../support/storage/disk-checks.ts'
-import { xorChunks } from '../../support/tsdb/blocks.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { makeDurableDirectory } from '../../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { chunkSpanMsMax, ChunkStore, chunkWindowMs } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { afterPowerCut } from '../../../support/storage/disk-checks.ts'
+import { xorChunks } from '../../../support/tsdb/blocks.ts'
 
 /** Segments have 64 bytes, of which a chunk takes 32 by default. */
 function start(disk = simulatedDisk(seededRng(1)), residentBytesMax = Infinity) {

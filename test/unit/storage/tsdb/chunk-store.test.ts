@@ -1,10 +1,10 @@
 // Full chunks of the head, in memory and in files.
 import { expect, it } from 'vitest'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { openFilesMax } from '../../../src/tsdb/head/segments/segment-pool.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { openFilesMax } from '../../../../src/storage/tsdb/head/segments/segment-pool.ts'
 
 it('a file goes with the second snapshot that does not name it', () => {
   const disk = simulatedDisk(seededRng(1))

@@ -1,6 +1,6 @@
 // The edges of the plans. compact.test.ts has the usual cases.
 import { expect, it } from 'vitest'
-import { newCompaction } from '../../../src/tsdb/block/meta.ts'
+import { newCompaction } from '../../../../src/storage/tsdb/block/meta.ts'
 import {
   blockGroups,
   blockRanges,
@@ -8,7 +8,7 @@ import {
   planCompaction,
   planRetention,
   retentionBytes,
-} from '../../../src/tsdb/compact/plan.ts'
+} from '../../../../src/storage/tsdb/compact/plan.ts'
 
 const hints = { stale: 'from-stale-series', selected: 'from-selected-series' }
 

@@ -1,19 +1,19 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { byRank } from '../../../src/storage/worker/block-owners.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import type { Disk } from '../../../src/ports/disk.ts'
-import { deleteBlock, openBlocks, sweepUnfinished } from '../../../src/tsdb/block/directory.ts'
-import { type Interval, withInterval } from '../../../src/tsdb/block/intervals.ts'
-import { type BlockMeta, newCompaction, noStats } from '../../../src/tsdb/block/meta.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { repairIndexVersion } from '../../../src/tsdb/block/repair.ts'
-import { isUlid, ulidFrom, ulidTimeMs } from '../../../src/tsdb/block/ulid.ts'
-import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
-import { decodeChunk } from '../../../src/tsdb/chunks/decode.ts'
-import { compactBlocks } from '../../../src/tsdb/compact/merge.ts'
+import { byRank } from '../../../../src/storage/shards/worker/block-owners.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import type { Disk } from '../../../../src/core/ports/disk.ts'
+import { deleteBlock, openBlocks, sweepUnfinished } from '../../../../src/storage/tsdb/block/directory.ts'
+import { type Interval, withInterval } from '../../../../src/storage/tsdb/block/intervals.ts'
+import { type BlockMeta, newCompaction, noStats } from '../../../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../../../src/storage/tsdb/block/reader.ts'
+import { repairIndexVersion } from '../../../../src/storage/tsdb/block/repair.ts'
+import { isUlid, ulidFrom, ulidTimeMs } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { encodeChunks } from '../../../../src/storage/tsdb/chunks/encode.ts'
+import { decodeChunk } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import { compactBlocks } from '../../../../src/storage/tsdb/compact/merge.ts'
 import {
   blockGroups,
   blockRanges,
@@ -21,11 +21,11 @@ import {
   planCompaction,
   planRetention,
   retentionBytes,
-} from '../../../src/tsdb/compact/plan.ts'
-import { readAll, writeBlock, type Row, type Sample } from '../../support/tsdb/blocks.ts'
-import { essence, histogramRunArbitrary } from '../../support/tsdb/histograms.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
+} from '../../../../src/storage/tsdb/compact/plan.ts'
+import { readAll, writeBlock, type Row, type Sample } from '../../../support/tsdb/blocks.ts'
+import { essence, histogramRunArbitrary } from '../../../support/tsdb/histograms.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
 
 const hour = 3_600_000
 

@@ -1,9 +1,9 @@
 // A server tries to open a damaged block at every reload, so a failed attempt must leave no file open.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { isDamaged } from '../../../src/tsdb/block/directory.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { isDamaged } from '../../../../src/storage/tsdb/block/directory.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 it.each(['index', 'meta.json', 'tombstones', null])('closes all files of a block whose damaged file is %s', (name) => {
   const disk = simulatedDisk(seededRng(1))

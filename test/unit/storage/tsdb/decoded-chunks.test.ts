@@ -1,17 +1,17 @@
 // Chunks that are read repeatedly are kept decoded: they read the same, bit for bit, in every range, and never as a
 // chunk that was removed.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { chunkEncoding } from '../../../src/tsdb/chunks/decode.ts'
-import { decodeXor, encodeXor, lookAheadBytes } from '../../../src/tsdb/chunks/xor.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { DecodedChunks } from '../../../src/tsdb/head/decoded-chunks.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
-import { readSeries } from '../../../src/tsdb/head/read.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { chunkEncoding } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import { decodeXor, encodeXor, lookAheadBytes } from '../../../../src/storage/tsdb/chunks/xor.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { DecodedChunks } from '../../../../src/storage/tsdb/head/decoded-chunks.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
+import { readSeries } from '../../../../src/storage/tsdb/head/read.ts'
+import { staleNaN } from '../../../../src/core/model/staleness.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 const shown = ({ times, bits, length }: SampleColumns) => [
   [...times.subarray(0, length)],

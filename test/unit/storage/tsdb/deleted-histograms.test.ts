@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { detectReset } from '../../../src/model/histogram-reset.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
-import { counterOf } from '../../support/tsdb/histograms.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { detectReset } from '../../../../src/core/model/histogram-reset.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../../../src/storage/tsdb/block/reader.ts'
+import { encodeChunks } from '../../../../src/storage/tsdb/chunks/encode.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
+import { counterOf } from '../../../support/tsdb/histograms.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 it('a counter reset is found although the first sample after it is deleted', () => {
   const columns = new SampleColumns()

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
-import { modelSeed, pick } from '../../support/tsdb/series-model.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { ExemplarRing } from '../../../../src/storage/tsdb/head/exemplars.ts'
+import { modelSeed, pick } from '../../../support/tsdb/series-model.ts'
 
 it('the ring has the newest exemplars while it wraps around, is resized and forgets series', () => {
   const rng = seededRng(modelSeed)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import { ExemplarRing } from '../../../../src/storage/tsdb/head/exemplars.ts'
 
 it('keeps no exemplar with two labels of a name', () => {
   const ring = new ExemplarRing(10)

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { deleteSamples } from '../../../src/tsdb/head/delete.ts'
-import { readSeries } from '../../../src/tsdb/head/read.ts'
-import { applyNext, deletionOf, startParts, timesOf } from '../../support/storage/worker-parts.ts'
-import { counterOf } from '../../support/tsdb/histograms.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { deleteSamples } from '../../../../src/storage/tsdb/head/delete.ts'
+import { readSeries } from '../../../../src/storage/tsdb/head/read.ts'
+import { applyNext, deletionOf, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
+import { counterOf } from '../../../support/tsdb/histograms.ts'
 
 it.each([
   { startMs: 0, endMs: 9, left: [10, 15, 20, 30], rewritten: 0 },

@@ -1,19 +1,19 @@
 // The head against a Map, with sizes on both sides of the thresholds of its tables, pages, arenas and caches, through
 // snapshots, removals and reuse.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import type { Histogram } from '../../../src/model/histogram.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { labelValue, type Labels } from '../../../src/model/labels.ts'
-import type { Matcher } from '../../../src/model/matcher.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { Head, outcome, type HeadOptions } from '../../../src/tsdb/head/head.ts'
-import { labelValues } from '../../../src/tsdb/head/metadata.ts'
-import { checkSnapshot, restoreSnapshot } from '../../../src/tsdb/head/snapshot-read.ts'
-import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
-import { isLong } from '../../support/long-tests.ts'
-import { halves } from '../../support/tsdb/floats.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import type { Histogram } from '../../../../src/core/model/histogram.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { labelValue, type Labels } from '../../../../src/core/model/labels.ts'
+import type { Matcher } from '../../../../src/core/model/matcher.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { Head, outcome, type HeadOptions } from '../../../../src/storage/tsdb/head/head.ts'
+import { labelValues } from '../../../../src/storage/tsdb/head/metadata.ts'
+import { checkSnapshot, restoreSnapshot } from '../../../../src/storage/tsdb/head/snapshot-read.ts'
+import { mergedSource } from '../../../../src/storage/tsdb/query/merged-source.ts'
+import { isLong } from '../../../support/long-tests.ts'
+import { halves } from '../../../support/tsdb/floats.ts'
 import {
   expectSameLines,
   expectSelection,
@@ -23,9 +23,9 @@ import {
   randomSelector,
   sampleText,
   type ModelSeries,
-} from '../../support/tsdb/series-model.ts'
-import { snapshotBytes } from '../../support/tsdb/snapshot-bytes.ts'
-import { truncate } from '../../support/tsdb/truncate.ts'
+} from '../../../support/tsdb/series-model.ts'
+import { snapshotBytes } from '../../../support/tsdb/snapshot-bytes.ts'
+import { truncate } from '../../../support/tsdb/truncate.ts'
 
 const hourMs = 3_600_000
 const dayMs = 24 * hourMs

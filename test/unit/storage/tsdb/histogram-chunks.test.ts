@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { counterReset, type Histogram } from '../../../src/model/histogram.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { isStale, staleNaN } from '../../../src/model/staleness.ts'
-import { decodeChunk, sampleCount } from '../../../src/tsdb/chunks/decode.ts'
-import { bucketIndices, spansOf } from '../../../src/tsdb/chunks/histogram-layout.ts'
-import { histogramHeader, resetHeader } from '../../../src/tsdb/chunks/histogram.ts'
-import { OpenHistogramChunk } from '../../../src/tsdb/chunks/open-histogram.ts'
-import { essence, histogramRunArbitrary } from '../../support/tsdb/histograms.ts'
+import { counterReset, type Histogram } from '../../../../src/core/model/histogram.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { isStale, staleNaN } from '../../../../src/core/model/staleness.ts'
+import { decodeChunk, sampleCount } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import { bucketIndices, spansOf } from '../../../../src/storage/tsdb/chunks/histogram-layout.ts'
+import { histogramHeader, resetHeader } from '../../../../src/storage/tsdb/chunks/histogram.ts'
+import { OpenHistogramChunk } from '../../../../src/storage/tsdb/chunks/open-histogram.ts'
+import { essence, histogramRunArbitrary } from '../../../support/tsdb/histograms.ts'
 
 function chunksOf(run: readonly Histogram[], times: readonly number[]): OpenHistogramChunk[] {
   const chunks: OpenHistogramChunk[] = []

@@ -1,11 +1,11 @@
 // Appending in place, against the general encoder that is never packed.
 import { expect, it } from 'vitest'
-import { seededRng, type Rng } from '../../../src/base/rng.ts'
-import { counterReset, customBucketsSchema, type Histogram } from '../../../src/model/histogram.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
-import { isFloatChunk, OpenHistogramChunk } from '../../../src/tsdb/chunks/open-histogram.ts'
-import { HistogramSlot, slotBytesFor } from '../../../src/tsdb/head/histogram-slot.ts'
-import { counterOf } from '../../support/tsdb/histograms.ts'
+import { seededRng, type Rng } from '../../../../src/core/base/rng.ts'
+import { counterReset, customBucketsSchema, type Histogram } from '../../../../src/core/model/histogram.ts'
+import { staleNaN } from '../../../../src/core/model/staleness.ts'
+import { isFloatChunk, OpenHistogramChunk } from '../../../../src/storage/tsdb/chunks/open-histogram.ts'
+import { HistogramSlot, slotBytesFor } from '../../../../src/storage/tsdb/head/histogram-slot.ts'
+import { counterOf } from '../../../support/tsdb/histograms.ts'
 
 const shrunk = (buckets: Float64Array) =>
   buckets.map((count, i) => (i === buckets.length - 1 ? Math.max(0, count - 1) : count))

@@ -1,13 +1,13 @@
 // Indexes with more symbols than their writer and their readers may keep in memory.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { compareLabels } from '../../../src/model/labels.ts'
-import { pageBytes, PageCache, PagedFile } from '../../../src/tsdb/block/pages.ts'
-import { SymbolCache } from '../../../src/tsdb/block/symbol-cache.ts'
-import { IndexReader, SeriesEntry } from '../../../src/tsdb/index/reader.ts'
-import { IndexWriter } from '../../../src/tsdb/index/writer.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { compareLabels } from '../../../../src/core/model/labels.ts'
+import { pageBytes, PageCache, PagedFile } from '../../../../src/storage/tsdb/block/pages.ts'
+import { SymbolCache } from '../../../../src/storage/tsdb/block/symbol-cache.ts'
+import { IndexReader, SeriesEntry } from '../../../../src/storage/tsdb/index/reader.ts'
+import { IndexWriter } from '../../../../src/storage/tsdb/index/writer.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 const rng = seededRng(1)
 const prefixes = ['a', 'pod', '\ufeff', '\uffee', '😀', 'é'.repeat(90)]

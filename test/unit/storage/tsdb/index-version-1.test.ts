@@ -1,17 +1,17 @@
 // Blocks of Prometheus before 2.3 have index version 1: symbols and series are referenced by file offset,
 // and the postings table is in no order.
 import { describe, expect, it } from 'vitest'
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { crc32c } from '../../../src/base/crc32c.ts'
-import { HistoryWorld } from '../../support/buckets/history.ts'
-import { findDamage } from '../../../src/history/blocks/checksums.ts'
-import { uploadBlock } from '../../../src/history/blocks/upload.ts'
-import { CatalogReader } from '../../../src/history/catalog.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { writeBlock, readAll, type Row } from '../../support/tsdb/blocks.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
-import { putU64 } from '../../support/tsdb/prometheus-log.ts'
+import { ByteWriter } from '../../../../src/core/base/bytes.ts'
+import { crc32c } from '../../../../src/core/base/crc32c.ts'
+import { HistoryWorld } from '../../../support/buckets/history.ts'
+import { findDamage } from '../../../../src/storage/bucket/blocks/checksums.ts'
+import { uploadBlock } from '../../../../src/storage/bucket/blocks/upload.ts'
+import { CatalogReader } from '../../../../src/storage/bucket/catalog.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../../../src/storage/tsdb/block/reader.ts'
+import { writeBlock, readAll, type Row } from '../../../support/tsdb/blocks.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
+import { putU64 } from '../../../support/tsdb/prometheus-log.ts'
 
 const rows: Row[] = [
   {

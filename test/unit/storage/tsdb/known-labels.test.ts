@@ -1,13 +1,13 @@
 // Label sets that are kept between queries: their JSON and their order stay right, also when the number of a removed
 // series is used again.
 import { expect, it } from 'vitest'
-import { JsonBytes } from '../../../src/model/json-bytes.ts'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { orderOf } from '../../../src/model/label-order.ts'
-import { compareLabels, labelsFromObject, labelsToObject, type Labels } from '../../../src/model/labels.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { JsonBytes } from '../../../../src/core/model/json-bytes.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { orderOf } from '../../../../src/core/model/label-order.ts'
+import { compareLabels, labelsFromObject, labelsToObject, type Labels } from '../../../../src/core/model/labels.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 const newHead = () =>
   new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 10, chunkRangeMs: 1000 })

@@ -1,11 +1,11 @@
 // Selections that are kept between queries hold only as long as no series is added or removed.
 import { expect, it } from 'vitest'
-import { labelBytes } from '../../../src/model/label-bytes.ts'
-import { labelsFromObject, labelValue } from '../../../src/model/labels.ts'
-import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
-import { Head } from '../../../src/tsdb/head/head.ts'
-import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { labelsFromObject, labelValue } from '../../../../src/core/model/labels.ts'
+import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
+import { Head } from '../../../../src/storage/tsdb/head/head.ts'
+import { mergedSource } from '../../../../src/storage/tsdb/query/merged-source.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 it.each([undefined, ['n']])('a repeated selector finds new series and no removed ones, with the names %o', (names) => {
   const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 10, chunkRangeMs: 1000 })

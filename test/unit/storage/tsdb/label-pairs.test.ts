@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { ByteWriter } from '../../../src/base/bytes.ts'
-import { seededRng } from '../../../src/base/rng.ts'
-import { LabelPairs } from '../../../src/tsdb/head/label-pairs.ts'
+import { ByteWriter } from '../../../../src/core/base/bytes.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { LabelPairs } from '../../../../src/storage/tsdb/head/label-pairs.ts'
 
 function intern(pairs: LabelPairs, name: string, value: string): number {
   const bytes = new ByteWriter(16)

@@ -1,10 +1,10 @@
 // The tables of an index are read through one buffer, which a large table fills many times.
 import { expect, it, vi } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { PageCache, PagedFile } from '../../../src/tsdb/block/pages.ts'
-import { IndexReader } from '../../../src/tsdb/index/reader.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { PageCache, PagedFile } from '../../../../src/storage/tsdb/block/pages.ts'
+import { IndexReader } from '../../../../src/storage/tsdb/index/reader.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 it('reads labels across refills of the buffer, and allocates much less than it reads', () => {
   const disk = simulatedDisk(seededRng(1))

@@ -1,16 +1,16 @@
 // Which of several late samples with the same time counts, whatever blocks they are in.
 import { expect, it } from 'vitest'
-import { planCompaction } from '../../../src/tsdb/compact/plan.ts'
-import { planWholeBlocks } from '../../../src/tsdb/compact/whole-blocks.ts'
-import { byRank } from '../../../src/storage/worker/block-owners.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { lateBlockUlid } from '../../../src/tsdb/block/ulid.ts'
-import { compactBlocks } from '../../../src/tsdb/compact/merge.ts'
-import { readAll, writeBlock } from '../../support/tsdb/blocks.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { planCompaction } from '../../../../src/storage/tsdb/compact/plan.ts'
+import { planWholeBlocks } from '../../../../src/storage/tsdb/compact/whole-blocks.ts'
+import { byRank } from '../../../../src/storage/shards/worker/block-owners.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { newCompaction } from '../../../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../../../src/storage/tsdb/block/reader.ts'
+import { lateBlockUlid } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { compactBlocks } from '../../../../src/storage/tsdb/compact/merge.ts'
+import { readAll, writeBlock } from '../../../support/tsdb/blocks.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 
 const hour = 3_600_000
 

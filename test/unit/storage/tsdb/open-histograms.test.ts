@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { decodeChunk } from '../../../src/tsdb/chunks/decode.ts'
-import { OpenHistogramChunk } from '../../../src/tsdb/chunks/open-histogram.ts'
-import { PackedNumbers } from '../../../src/tsdb/chunks/packed-numbers.ts'
-import { slotBytesFor } from '../../../src/tsdb/head/histogram-slot.ts'
-import { OpenHistograms } from '../../../src/tsdb/head/open-histograms.ts'
-import { counterOf, essence, histogramRunArbitrary } from '../../support/tsdb/histograms.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { decodeChunk } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import { OpenHistogramChunk } from '../../../../src/storage/tsdb/chunks/open-histogram.ts'
+import { PackedNumbers } from '../../../../src/storage/tsdb/chunks/packed-numbers.ts'
+import { slotBytesFor } from '../../../../src/storage/tsdb/head/histogram-slot.ts'
+import { OpenHistograms } from '../../../../src/storage/tsdb/head/open-histograms.ts'
+import { counterOf, essence, histogramRunArbitrary } from '../../../support/tsdb/histograms.ts'
 
 /**
  * Appends the runs in turns, so that the series share the encoders, and reads them back. Returns the number of chunks.

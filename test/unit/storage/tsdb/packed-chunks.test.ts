@@ -1,14 +1,14 @@
 // Chunks as they go into blocks: packed, and joined where they are small.
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { chunkEncoding, decodeChunk } from '../../../src/tsdb/chunks/decode.ts'
-import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
-import { joinChunks } from '../../../src/tsdb/chunks/join.ts'
-import { chunkSampleCount, decodeXor, encodeXor } from '../../../src/tsdb/chunks/xor.ts'
-import { packXor } from '../../../src/tsdb/chunks/xor-pack.ts'
-import { columnsOf, halves, samplesArbitrary } from '../../support/tsdb/floats.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { chunkEncoding, decodeChunk } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import type { ChunkData } from '../../../../src/storage/tsdb/chunks/encode.ts'
+import { joinChunks } from '../../../../src/storage/tsdb/chunks/join.ts'
+import { chunkSampleCount, decodeXor, encodeXor } from '../../../../src/storage/tsdb/chunks/xor.ts'
+import { packXor } from '../../../../src/storage/tsdb/chunks/xor-pack.ts'
+import { columnsOf, halves, samplesArbitrary } from '../../../support/tsdb/floats.ts'
 
 function samplesOf(chunks: readonly ChunkData[]): { times: Float64Array; bits: Uint32Array } {
   const into = new SampleColumns(1)

@@ -1,12 +1,12 @@
 // A query pauses at every opportunity, and its worker changes the head, the blocks and the caches meanwhile.
 // No change touches the samples that the query has to see, so its response must be that of an undisturbed run.
 import { describe, expect, it } from 'vitest'
-import { threadCaches } from '../../../src/base/memory/thread-caches.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { labelTexts } from '../../../src/model/label-texts.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { deleteSamples } from '../../../src/tsdb/head/delete.ts'
-import { PausingWorker } from '../../support/tsdb/pausing-worker.ts'
+import { threadCaches } from '../../../../src/core/base/memory/thread-caches.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { labelTexts } from '../../../../src/core/model/label-texts.ts'
+import { equals } from '../../../../src/core/model/matcher.ts'
+import { deleteSamples } from '../../../../src/storage/tsdb/head/delete.ts'
+import { PausingWorker } from '../../../support/tsdb/pausing-worker.ts'
 
 const selector = 'load{zone="a",pod=~"web-[0-9]+",tier!~"c.+e",fresh=""}'
 const queries = [

@@ -1,9 +1,9 @@
 // Posting lists against a Map of sets. A list changes its form at 2, at each power of two and at 4,097 series;
 // the first page has room for 256.
 import { describe, expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { LabelLists } from '../../../src/tsdb/head/label-lists.ts'
-import { intersect, Postings } from '../../../src/tsdb/head/postings.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { LabelLists } from '../../../../src/storage/tsdb/head/label-lists.ts'
+import { intersect, Postings } from '../../../../src/storage/tsdb/head/postings.ts'
 
 const sizes = [0, 1, 2, 3, 4, 5, 8, 9, 128, 129, 255, 256, 257, 512, 513, 2048, 2049, 4095, 4096, 4097, 5200]
 

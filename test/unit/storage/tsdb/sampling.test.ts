@@ -1,14 +1,14 @@
 // Estimates are compared with the sizes of real blocks.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { finishSteps } from '../../../src/base/steps.ts'
-import { openAllBlocks } from '../../../src/cli/tool/tsdb/database.ts'
-import { estimateDense } from '../../../src/cli/tool/tsdb/estimate-dense.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { convertBlock } from '../../../src/tsdb/compact/convert.ts'
-import { sampleBlock } from '../../../src/tsdb/sampling/block-sample.ts'
-import { estimateContents } from '../../../src/tsdb/sampling/contents.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { openAllBlocks } from '../../../../src/cli/tool/tsdb/database.ts'
+import { estimateDense } from '../../../../src/cli/tool/tsdb/estimate-dense.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { convertBlock } from '../../../../src/storage/tsdb/compact/convert.ts'
+import { sampleBlock } from '../../../../src/storage/tsdb/sampling/block-sample.ts'
+import { estimateContents } from '../../../../src/storage/tsdb/sampling/contents.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 const rng = seededRng(1)
 const disk = simulatedDisk(rng)

@@ -1,7 +1,7 @@
 // Blocks with the series that left the head early, beside those with the rest of their time.
 import { expect, it } from 'vitest'
-import { byPrecedence, newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { planRetention } from '../../../src/tsdb/compact/plan.ts'
+import { byPrecedence, newCompaction } from '../../../../src/storage/tsdb/block/meta.ts'
+import { planRetention } from '../../../../src/storage/tsdb/compact/plan.ts'
 
 const meta = (ulid, minTime, maxTime, ...hints) => ({
   ulid,

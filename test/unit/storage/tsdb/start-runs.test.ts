@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { seededRng } from '../../../src/base/rng.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { StartRuns, type StartState } from '../../../src/tsdb/head/start-runs.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { StartRuns, type StartState } from '../../../../src/storage/tsdb/head/start-runs.ts'
 
 it.each([1, 2, 3, 4, 5])('every sample has the start time that came with it, late ones too (seed %i)', (seed) => {
   const rng = seededRng(seed)

@@ -1,10 +1,10 @@
 // Chunks that Prometheus 3.14 wrote while it scraped itself: XOR2 (4) and integer histograms with start times (5).
 // Values, times and start times are what its promtool dumped and its scrape said.
 import { describe, expect, it } from 'vitest'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { decodeChunk, sampleCount } from '../../../src/tsdb/chunks/decode.ts'
-import { OpenHistogramChunk } from '../../../src/tsdb/chunks/open-histogram.ts'
-import { encodeXor2 } from '../../../src/tsdb/chunks/xor2.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { decodeChunk, sampleCount } from '../../../../src/storage/tsdb/chunks/decode.ts'
+import { OpenHistogramChunk } from '../../../../src/storage/tsdb/chunks/open-histogram.ts'
+import { encodeXor2 } from '../../../../src/storage/tsdb/chunks/xor2.ts'
 
 type Row = Readonly<{
   what: string

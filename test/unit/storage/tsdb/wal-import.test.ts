@@ -1,18 +1,23 @@
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { encodeSnappy, unsnappy } from '../../../protocols/remote/snappy.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { silentLogger, type Logger } from '../../../src/base/logger.ts'
-import { printLabels, type Labels } from '../../../src/model/labels.ts'
-import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
-import { hasHead, importHead, type HeadImport, type ImportOptions } from '../../../src/tsdb/wal-import/import-head.ts'
-import { takeOver, type TakeoverAppender } from '../../../src/data-directory/takeover.ts'
-import type { Decompressors } from '../../../src/tsdb/wal-import/log.ts'
-import { isLong } from '../../support/long-tests.ts'
-import { xorChunks, type Sample } from '../../support/tsdb/blocks.ts'
-import { essence, histogramArbitrary } from '../../support/tsdb/histograms.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { encodeSnappy, unsnappy } from '../../../../protocols/remote/snappy.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { silentLogger, type Logger } from '../../../../src/core/base/logger.ts'
+import { printLabels, type Labels } from '../../../../src/core/model/labels.ts'
+import { staleHigh, staleLow } from '../../../../src/core/model/staleness.ts'
+import {
+  hasHead,
+  importHead,
+  type HeadImport,
+  type ImportOptions,
+} from '../../../../src/storage/tsdb/wal-import/import-head.ts'
+import { takeOver, type TakeoverAppender } from '../../../../src/storage/data-directory/takeover.ts'
+import type { Decompressors } from '../../../../src/storage/tsdb/wal-import/log.ts'
+import { isLong } from '../../../support/long-tests.ts'
+import { xorChunks, type Sample } from '../../../support/tsdb/blocks.ts'
+import { essence, histogramArbitrary } from '../../../support/tsdb/histograms.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 import {
   deletionRecord,
   exemplarRecord,
@@ -23,7 +28,7 @@ import {
   samplesRecord,
   seriesRecord,
   type LogSample,
-} from '../../support/tsdb/prometheus-log.ts'
+} from '../../../support/tsdb/prometheus-log.ts'
 
 const decompress: Decompressors = {
   snappy: (bytes, bytesMax) => unsnappy(bytes, bytesMax),

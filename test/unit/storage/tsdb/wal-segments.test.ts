@@ -1,7 +1,7 @@
 // Segments of the log of a Prometheus that were cut off.
 import { expect, it } from 'vitest'
-import { crc32c } from '../../../src/base/crc32c.ts'
-import { missingSegments, readLog } from '../../../src/tsdb/wal-import/log.ts'
+import { crc32c } from '../../../../src/core/base/crc32c.ts'
+import { missingSegments, readLog } from '../../../../src/storage/tsdb/wal-import/log.ts'
 
 function segment(...body) {
   const bytes = Uint8Array.of(1, 0, body.length, 0, 0, 0, 0, ...body)

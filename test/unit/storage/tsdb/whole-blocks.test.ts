@@ -1,14 +1,14 @@
 // Merged blocks of a Prometheus beside its head: which of them hold all there was for their time.
 import { expect, it } from 'vitest'
-import type { Decompressors } from '../../../src/tsdb/wal-import/log.ts'
-import { openBlocks } from '../../../src/tsdb/block/directory.ts'
-import { blockHints, newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { wholeBlocks } from '../../../src/tsdb/wal-import/whole-blocks.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
-import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
-import { logSegment, samplesRecord, seriesRecord } from '../../support/tsdb/prometheus-log.ts'
+import type { Decompressors } from '../../../../src/storage/tsdb/wal-import/log.ts'
+import { openBlocks } from '../../../../src/storage/tsdb/block/directory.ts'
+import { blockHints, newCompaction } from '../../../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'
+import { ulidFrom } from '../../../../src/storage/tsdb/block/ulid.ts'
+import { wholeBlocks } from '../../../../src/storage/tsdb/wal-import/whole-blocks.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
+import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
+import { logSegment, samplesRecord, seriesRecord } from '../../../support/tsdb/prometheus-log.ts'
 
 const none: Decompressors = { snappy: (bytes) => bytes, zstd: (bytes) => bytes }
 const inOrder = Array.from({ length: 40 }, (_, i) => 1000 + i * 10)

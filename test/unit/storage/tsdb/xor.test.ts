@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { chunkSampleCount, decodeXor, encodeXor } from '../../../src/tsdb/chunks/xor.ts'
-import { decodeXor2, encodeXor2 } from '../../../src/tsdb/chunks/xor2.ts'
-import { appendXor, XorStates } from '../../../src/tsdb/chunks/xor-append.ts'
-import { columnsOf, samplesArbitrary } from '../../support/tsdb/floats.ts'
+import { SampleColumns } from '../../../../src/core/model/samples.ts'
+import { chunkSampleCount, decodeXor, encodeXor } from '../../../../src/storage/tsdb/chunks/xor.ts'
+import { decodeXor2, encodeXor2 } from '../../../../src/storage/tsdb/chunks/xor2.ts'
+import { appendXor, XorStates } from '../../../../src/storage/tsdb/chunks/xor-append.ts'
+import { columnsOf, samplesArbitrary } from '../../../support/tsdb/floats.ts'
 
 function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex')

@@ -1,13 +1,14 @@
-// Acknowledging by HTTP and by amtool. What is then notified is in test/unit/alerting/acknowledgements.test.ts.
+// Acknowledging by HTTP and by amtool. What is then notified is in
+// test/unit/alerting/alertmanager/acknowledgements.test.ts.
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { acknowledgementRoutes } from '../../../src/api/alertmanager/acknowledgement-routes.ts'
-import { withScopes } from '../../../src/api/alertmanager/scoped-backend.ts'
-import { acknowledge } from '../../../src/cli/amtool/acknowledge.ts'
-import { connect } from '../../../src/cli/amtool/client.ts'
-import { matcherOfValues, Scope } from '../../../src/model/scope.ts'
-import { nodeHttp } from '../../../src/ports/node/http/http.ts'
-import { alertmanagerBackend } from '../../../src/server/alertmanager/backend.ts'
-import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager/alertmanager.ts'
+import { acknowledgementRoutes } from '../../../../src/web/api/alertmanager/acknowledgement-routes.ts'
+import { withScopes } from '../../../../src/web/api/alertmanager/scoped-backend.ts'
+import { acknowledge } from '../../../../src/cli/amtool/acknowledge.ts'
+import { connect } from '../../../../src/cli/amtool/client.ts'
+import { matcherOfValues, Scope } from '../../../../src/core/model/scope.ts'
+import { nodeHttp } from '../../../../src/core/ports/node/http/http.ts'
+import { alertmanagerBackend } from '../../../../src/server/alertmanager/backend.ts'
+import { startAlertmanager, type AlertmanagerRig } from '../../../support/alertmanager/alertmanager.ts'
 
 let rig: AlertmanagerRig
 let fingerprint = ''

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { momentOf } from '../../../src/model/moment.ts'
-import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager/alertmanager.ts'
+import { momentOf } from '../../../../src/core/model/moment.ts'
+import { startAlertmanager, type AlertmanagerRig } from '../../../support/alertmanager/alertmanager.ts'
 
 const config = `
 route:

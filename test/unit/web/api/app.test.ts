@@ -1,12 +1,12 @@
 // Cases in which Fastify's defaults differ from what the servers need.
 import { connect } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { plain, plainError } from '../../../src/api/edge/envelope.ts'
-import { readBody } from '../../../src/api/edge/read-body.ts'
-import { startEdge } from '../../../src/api/edge/server.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { SharedPages } from '../../../src/base/memory/shared-pages.ts'
-import { VirtualClock } from '../../support/virtual-clock.ts'
+import { plain, plainError } from '../../../../src/web/api/edge/envelope.ts'
+import { readBody } from '../../../../src/web/api/edge/read-body.ts'
+import { startEdge } from '../../../../src/web/api/edge/server.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { SharedPages } from '../../../../src/core/base/memory/shared-pages.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
 
 async function start(routes, routePrefix = '/', externalUrl = '') {
   const observed = []

@@ -1,9 +1,9 @@
 // What the web application asks beyond Prometheus' API, and who may change things from a browser.
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../../protocols/http/pages.ts'
-import { plain } from '../../../src/api/edge/envelope.ts'
-import { startRig, type Rig } from '../../support/fake-api-backend.ts'
+import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../../../protocols/http/pages.ts'
+import { plain } from '../../../../src/web/api/edge/envelope.ts'
+import { startRig, type Rig } from '../../../support/fake-api-backend.ts'
 
 let rig: Rig
 let locked: Rig
@@ -177,7 +177,9 @@ it('counts nodes of a hive that cannot be heard, but not those that left', async
 
 it('serves every page of the web application when it is loaded again', async () => {
   const names = Object.keys(pagesOfPrometheus)
-  const files = readdirSync(new URL('../../../src/ui/pages', import.meta.url)).filter((name) => name.endsWith('.tsx'))
+  const files = readdirSync(new URL('../../../../src/web/ui/pages', import.meta.url)).filter((name) =>
+    name.endsWith('.tsx'),
+  )
   const shown = [
     ...Object.entries(pagesOfPrometheus),
     ...Object.entries(pagesOfAlertmanager),

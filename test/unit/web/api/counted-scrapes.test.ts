@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { countedScrapes } from '../../../src/api/edge/counted-scrapes.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { countedScrapes } from '../../../../src/web/api/edge/counted-scrapes.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
 
 it('counts scrapes by their status, and those under way', async () => {
   const metrics = new MetricsRegistry()

@@ -1,6 +1,6 @@
 // Which requests may change something, by the headers that browsers and reverse proxies send.
 import { expect, it } from 'vitest'
-import { CrossOriginPolicy } from '../../../src/api/edge/cross-origin.ts'
+import { CrossOriginPolicy } from '../../../../src/web/api/edge/cross-origin.ts'
 
 const policy = new CrossOriginPolicy({ corsOrigin: 'http://friend\\.test', externalUrl: 'http://public.test/prom' })
 const host = 'promhive.test:9090'

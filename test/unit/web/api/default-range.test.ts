@@ -1,6 +1,6 @@
 // metadata-default-time-range: which times lists have that are asked without some.
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { fakeNowMs, startRig } from '../../support/fake-api-backend.ts'
+import { fakeNowMs, startRig } from '../../../support/fake-api-backend.ts'
 
 const hour = 3_600_000
 let rig

@@ -1,8 +1,8 @@
 // The search of /service-discovery: pools without a target that fits are not shown.
 import { expect, it } from 'vitest'
-import { discoveredCounts } from '../../../src/api/prometheus/discovered-counts.ts'
-import { countTargets } from '../../../src/api/prometheus/target-selection.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
+import { discoveredCounts } from '../../../../src/web/api/prometheus/discovered-counts.ts'
+import { countTargets } from '../../../../src/web/api/prometheus/target-selection.ts'
+import { labelsFromObject } from '../../../../src/core/model/labels.ts'
 
 const target = (scrapePool, discovered, labels = {}) => ({
   scrapePool,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { FailedLogins, failuresMax } from '../../../src/api/edge/access/failed-logins.ts'
+import { FailedLogins, failuresMax } from '../../../../src/web/api/edge/access/failed-logins.ts'
 
 it('blocks an address that tries many users, until its minute is over', () => {
   let nowMs = 0

@@ -1,8 +1,8 @@
 // The Pushgateway's page: its script runs here with a few stand-ins for the browser.
 import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'
-import { groupsPage } from '../../../src/api/pushgateway/groups-page.ts'
-import { groupsScript } from '../../../src/api/pushgateway/groups-script.ts'
+import { groupsPage } from '../../../../src/web/api/pushgateway/groups-page.ts'
+import { groupsScript } from '../../../../src/web/api/pushgateway/groups-script.ts'
 
 const status = { build_information: {}, flags: {}, start_time: '2026-01-01T00:00:00Z' }
 const pageOf = (...jobs) =>

@@ -1,9 +1,9 @@
 // The notice about senders whose samples are refused as late.
 import { expect, it } from 'vitest'
-import { LateSenders } from '../../../src/api/prometheus/writes/late-senders.ts'
-import { Notifications } from '../../../src/api/prometheus/notifications.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { LateSenders } from '../../../../src/web/api/prometheus/writes/late-senders.ts'
+import { Notifications } from '../../../../src/web/api/prometheus/notifications.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 it('lists a bounded number of senders, each until six hours after its last refusal', async () => {
   const clock = simulatedClock()

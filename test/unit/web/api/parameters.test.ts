@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { maxTimeMs, minTimeMs } from '../../../src/api/prometheus/parameters.ts'
-import { unescapeName } from '../../../protocols/exposition/names.ts'
-import { globalUrl } from '../../../src/api/edge/global-url.ts'
-import { Form } from '../../../src/api/edge/form.ts'
-import { booleanOf, durationOf, integerOf, parseTime } from '../../../src/api/prometheus/parameters.ts'
-import { timeText } from '../../../src/api/prometheus/time-text.ts'
-import { JsonObject } from '../../../src/api/alertmanager/json-body.ts'
+import { maxTimeMs, minTimeMs } from '../../../../src/web/api/prometheus/parameters.ts'
+import { unescapeName } from '../../../../protocols/exposition/names.ts'
+import { globalUrl } from '../../../../src/web/api/edge/global-url.ts'
+import { Form } from '../../../../src/web/api/edge/form.ts'
+import { booleanOf, durationOf, integerOf, parseTime } from '../../../../src/web/api/prometheus/parameters.ts'
+import { timeText } from '../../../../src/web/api/prometheus/time-text.ts'
+import { JsonObject } from '../../../../src/web/api/alertmanager/json-body.ts'
 
 describe('times', () => {
   const rows: readonly (readonly [string, number | null])[] = [

@@ -2,12 +2,12 @@
 import { gunzipSync } from 'node:zlib'
 import protobuf from 'protobufjs'
 import { describe, expect, it } from 'vitest'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { profilesBackend } from '../../../src/server/prometheus/profiles.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import type { ThreadProfile } from '../../../src/ports/profiler.ts'
-import { encodeProfile, printProfile, type PprofProfile } from '../../../protocols/pprof/profile.ts'
-import { withRig } from '../../support/fake-api-backend.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { profilesBackend } from '../../../../src/server/prometheus/profiles.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import type { ThreadProfile } from '../../../../src/core/ports/profiler.ts'
+import { encodeProfile, printProfile, type PprofProfile } from '../../../../protocols/pprof/profile.ts'
+import { withRig } from '../../../support/fake-api-backend.ts'
 
 const { root } = protobuf.parse(`syntax = "proto3"; package p;
 message Profile {

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream'
 import { deflateSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { readPush } from '../../../src/api/pushgateway/push-body.ts'
-import { RequestMemory } from '../../../src/api/edge/request-memory.ts'
+import { readPush } from '../../../../src/web/api/pushgateway/push-body.ts'
+import { RequestMemory } from '../../../../src/web/api/edge/request-memory.ts'
 
 it('verifies the checksums of snappy frames', async () => {
   // The CRC-32C of "123456789" is the standard check value e3069283, which is c78ab0e5 when masked.

@@ -1,6 +1,6 @@
 // What Prometheus 3.16 lets a request say about its own query.
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { startRig } from '../../support/fake-api-backend.ts'
+import { startRig } from '../../../support/fake-api-backend.ts'
 
 let rig
 let plain

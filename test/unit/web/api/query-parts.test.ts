@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import type { QueryPart } from '../../../protocols/http/query-parts.ts'
-import { parseExpr } from '../../../src/promql/parse/parse.ts'
-import { queryParts } from '../../../src/query/query-parts.ts'
+import type { QueryPart } from '../../../../protocols/http/query-parts.ts'
+import { parseExpr } from '../../../../src/promql/parse/parse.ts'
+import { queryParts } from '../../../../src/storage/query/query-parts.ts'
 
 const features = {
   experimentalFunctions: false,

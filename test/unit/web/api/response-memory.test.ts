@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { expect, it } from 'vitest'
-import { ResponseMemory, type Progress } from '../../../src/api/edge/response-memory.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
+import { ResponseMemory, type Progress } from '../../../../src/web/api/edge/response-memory.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
 
 const mib = 1 << 20
 let nowMs = 0

@@ -1,10 +1,10 @@
 // Every route of the Prometheus API against a backend of constants: what it asks, what it answers, how it refuses.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { maxTimeMs, minTimeMs } from '../../../src/api/prometheus/parameters.ts'
-import { groupToken } from '../../../src/api/prometheus/rule-routes.ts'
-import { PromhiveError, type ErrorCode } from '../../../src/base/errors.ts'
-import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { fakeNowMs, startRig, type Rig } from '../../support/fake-api-backend.ts'
+import { maxTimeMs, minTimeMs } from '../../../../src/web/api/prometheus/parameters.ts'
+import { groupToken } from '../../../../src/web/api/prometheus/rule-routes.ts'
+import { PromhiveError, type ErrorCode } from '../../../../src/core/base/errors.ts'
+import { utf8Bytes } from '../../../../src/core/base/bytes.ts'
+import { fakeNowMs, startRig, type Rig } from '../../../support/fake-api-backend.ts'
 
 let rig: Rig
 beforeAll(async () => {

@@ -1,6 +1,6 @@
 // search_expr: what it means, how it scores and what is refused. The refusals are worded as in Prometheus 3.17.
 import { expect, it } from 'vitest'
-import { expressionScorer, parseSearchExpression } from '../../../src/api/prometheus/search-expression.ts'
+import { expressionScorer, parseSearchExpression } from '../../../../src/web/api/prometheus/search-expression.ts'
 
 const how = { algorithm: 'jarowinkler', threshold: 0, caseSensitive: true }
 const values = ['http_requests_total', 'http_request_bucket', 'grpc_requests_total', 'node_load1']

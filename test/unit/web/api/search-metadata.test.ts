@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { MetadataByName } from '../../../src/api/prometheus/search-metadata.ts'
+import { MetadataByName } from '../../../../src/web/api/prometheus/search-metadata.ts'
 
 it.each([
   ['requests', 'counter'],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { Sessions } from '../../../src/api/edge/access/sessions.ts'
-import { identityOf } from '../../../src/access/claims.ts'
+import { Sessions } from '../../../../src/web/api/edge/access/sessions.ts'
+import { identityOf } from '../../../../src/web/login/claims.ts'
 
 function open({
   groups = ['shop'],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { targetsOverview } from '../../../src/api/prometheus/target-overview.ts'
-import { countTargets, metadataOfJobs, selectTargets } from '../../../src/api/prometheus/target-selection.ts'
+import { targetsOverview } from '../../../../src/web/api/prometheus/target-overview.ts'
+import { countTargets, metadataOfJobs, selectTargets } from '../../../../src/web/api/prometheus/target-selection.ts'
 
 const target = (scrapePool, i, health, lastError = '') => ({
   scrapePool,

@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import bcrypt from 'bcryptjs'
 import { afterAll, expect, it } from 'vitest'
-import { Notifications } from '../../../src/api/prometheus/notifications.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { parseServeFlags } from '../../../src/config/serve-flags.ts'
-import { unprotectedPartsCheck } from '../../../src/server/prometheus/unprotected-parts.ts'
-import { temporaryDirectory } from '../../support/processes.ts'
+import { Notifications } from '../../../../src/web/api/prometheus/notifications.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
+import { parseServeFlags } from '../../../../src/config/serve-flags.ts'
+import { unprotectedPartsCheck } from '../../../../src/server/prometheus/unprotected-parts.ts'
+import { temporaryDirectory } from '../../../support/processes.ts'
 
 const directory = temporaryDirectory()
 afterAll(() => directory.remove())

@@ -1,8 +1,8 @@
 // Each kind of edit, in each format of dashboards.
 import { describe, expect, it } from 'vitest'
-import { dashboardIn, edited } from '../../../src/dashboards/editing/edits.ts'
-import { arranged } from '../../../src/ui/dashboard/arrange.ts'
-import { changedLines, edit, opened, panelsOf, spellings } from '../../support/dashboards/edits.ts'
+import { dashboardIn, edited } from '../../../../src/web/dashboards/editing/edits.ts'
+import { arranged } from '../../../../src/web/ui/dashboard/arrange.ts'
+import { changedLines, edit, opened, panelsOf, spellings } from '../../../support/dashboards/edits.ts'
 
 const panel = (title, x, y, more = {}) => ({
   type: 'timeseries',

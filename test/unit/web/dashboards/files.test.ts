@@ -1,14 +1,14 @@
 // Files of dashboards in every form that Grafana has written, and what becomes of them.
 import { describe, expect, it } from 'vitest'
-import { dashboardOf } from '../../../src/dashboards/dashboard.ts'
-import { documentsOf } from '../../../src/dashboards/documents.ts'
-import { metricsIn, relatedMetrics } from '../../../src/dashboards/expression-metrics.ts'
-import { ownDashboards } from '../../../src/dashboards/own/all.ts'
-import { jobDashboard } from '../../../src/dashboards/own/job.ts'
-import { arranged } from '../../../src/ui/dashboard/arrange.ts'
-import { itemsOf } from '../../../src/ui/dashboard/fields.ts'
-import { requestsOf } from '../../../src/ui/dashboard/queries.ts'
-import { matchersOf } from '../../../src/ui/dashboard/variables/filters.ts'
+import { dashboardOf } from '../../../../src/web/dashboards/dashboard.ts'
+import { documentsOf } from '../../../../src/web/dashboards/documents.ts'
+import { metricsIn, relatedMetrics } from '../../../../src/web/dashboards/expression-metrics.ts'
+import { ownDashboards } from '../../../../src/web/dashboards/own/all.ts'
+import { jobDashboard } from '../../../../src/web/dashboards/own/job.ts'
+import { arranged } from '../../../../src/web/ui/dashboard/arrange.ts'
+import { itemsOf } from '../../../../src/web/ui/dashboard/fields.ts'
+import { requestsOf } from '../../../../src/web/ui/dashboard/queries.ts'
+import { matchersOf } from '../../../../src/web/ui/dashboard/variables/filters.ts'
 
 const open = (dashboard) => dashboardOf(dashboard, { uid: 'x', folder: '', isOwn: false })
 const panel = (more) => open({ panels: [{ type: 'timeseries', targets: [{ expr: 'up' }], ...more }] }).panels[0]

@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { checkDashboards } from '../../../src/cli/tool/check/dashboards.ts'
-import { DashboardLibrary } from '../../../src/dashboards/library.ts'
-import { dashboardFiles } from '../../../src/server/dashboard-files.ts'
+import { checkDashboards } from '../../../../src/cli/tool/check/dashboards.ts'
+import { DashboardLibrary } from '../../../../src/web/dashboards/library.ts'
+import { dashboardFiles } from '../../../../src/server/dashboard-files.ts'
 
 const dashboard = JSON.stringify({ title: 'Größe', panels: [] }, null, 2)
 const utf16 = () => Buffer.from(`\uFEFF${dashboard}`, 'utf16le')

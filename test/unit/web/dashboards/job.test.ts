@@ -1,7 +1,7 @@
 // The expressions of a job's dashboard. test/e2e/page-values.test.ts checks their values.
 import { expect, it } from 'vitest'
-import { jobDashboard } from '../../../src/dashboards/own/job.ts'
-import { parseExpr } from '../../../src/promql/parse/parse.ts'
+import { jobDashboard } from '../../../../src/web/dashboards/own/job.ts'
+import { parseExpr } from '../../../../src/promql/parse/parse.ts'
 
 const features = {
   experimentalFunctions: false,

@@ -1,7 +1,7 @@
 // A patched JSON text has the new value, and the old bytes wherever the value is the same.
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { patched } from '../../../src/dashboards/editing/json-patch.ts'
+import { patched } from '../../../../src/web/dashboards/editing/json-patch.ts'
 
 it.each([
   ['a value', '{"a" : 1.0, "b": "\\u003e", "c": 1}', { a: 1, b: '>', c: 2 }, '{"a" : 1.0, "b": "\\u003e", "c": 2}'],

@@ -1,6 +1,6 @@
 // Which dashboards there are while files come, change and go.
 import { expect, it } from 'vitest'
-import { DashboardLibrary } from '../../../src/dashboards/library.ts'
+import { DashboardLibrary } from '../../../../src/web/dashboards/library.ts'
 
 const file = (title, more = {}) =>
   JSON.stringify({ uid: title, title, panels: [{ type: 'stat', targets: [{ expr: 'up' }] }], ...more })

@@ -3,9 +3,9 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { DashboardLibrary } from '../../../src/dashboards/library.ts'
-import { dashboardFiles } from '../../../src/server/dashboard-files.ts'
-import { temporaryDirectory } from '../../support/processes.ts'
+import { DashboardLibrary } from '../../../../src/web/dashboards/library.ts'
+import { dashboardFiles } from '../../../../src/server/dashboard-files.ts'
+import { temporaryDirectory } from '../../../support/processes.ts'
 
 const { path: root, remove } = temporaryDirectory()
 afterAll(remove)

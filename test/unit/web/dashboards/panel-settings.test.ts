@@ -1,6 +1,6 @@
 // The fields that the settings of a panel get in the file. The expected ones are those of Grafana's schema.
 import { expect, it } from 'vitest'
-import { changedLines, edit, panelsOf } from '../../support/dashboards/edits.ts'
+import { changedLines, edit, panelsOf } from '../../../support/dashboards/edits.ts'
 
 const path = 'panels/0'
 const textOf = (panel) => JSON.stringify({ title: 'T', panels: [{ type: 'timeseries', ...panel }] }, null, 2)

@@ -1,7 +1,7 @@
 // What the web application reads from addresses and from what people type.
 import { expect, it } from 'vitest'
-import { matchersText, readMatchers } from '../../../src/ui/alerts/matchers.ts'
-import { newAddress, newPrometheusAddress } from '../../../src/ui/navigation/old-links.ts'
+import { matchersText, readMatchers } from '../../../../src/web/ui/alerts/matchers.ts'
+import { newAddress, newPrometheusAddress } from '../../../../src/web/ui/navigation/old-links.ts'
 
 it.each([
   ['#/alerts?silenced=false&receiver=a%20b', 'notifications?silenced=false&receiver=a+b'],

@@ -8,11 +8,11 @@ import {
   searchedText,
   spreadOf,
   spreadText,
-} from '../../../src/ui/pages/alerts/alert-rows.ts'
-import { levelOf } from '../../../src/ui/alerts/severity.ts'
-import { activeFirst } from '../../../src/ui/incidents/incident-text.ts'
-import { matches } from '../../../src/ui/text.ts'
-import { shortened } from '../../../src/ui/alerts/annotation-text.ts'
+} from '../../../../src/web/ui/pages/alerts/alert-rows.ts'
+import { levelOf } from '../../../../src/web/ui/alerts/severity.ts'
+import { activeFirst } from '../../../../src/web/ui/incidents/incident-text.ts'
+import { matches } from '../../../../src/web/ui/text.ts'
+import { shortened } from '../../../../src/web/ui/alerts/annotation-text.ts'
 
 const alert = (labels, state = 'firing') => ({
   labels,

@@ -6,7 +6,7 @@ import {
   finderOf,
   lostMessages,
   notificationTimes,
-} from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
+} from '../../../../src/web/ui/alerts/alerts-of-alertmanager.ts'
 
 it('an alert is muted where all its groups are', () => {
   const group = (fingerprint, ...mutedBy) => ({ alerts: [{ fingerprint, status: { mutedBy } }] })

@@ -1,6 +1,6 @@
 // Lines of graphs can be seen on both grounds: WCAG asks for 3:1.
 import { expect, it } from 'vitest'
-import { colors } from '../../../src/ui/graphs/line-colors.ts'
+import { colors } from '../../../../src/web/ui/graphs/line-colors.ts'
 
 const luminance = (color) => {
   const [red, green, blue] = [1, 3, 5].map((at) => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { columnOf } from '../../../src/ui/graphs/columns.ts'
+import { columnOf } from '../../../../src/web/ui/graphs/columns.ts'
 
 it('a column has only the finite values within its range', () => {
   const points = ['0', '1', 'NaN', '3', '4'].map((value, seconds) => [seconds, value] as const)

@@ -1,6 +1,6 @@
 // What the form for deleting samples sends, and what it asks before.
 import { expect, it } from 'vitest'
-import { deletionOf } from '../../../src/ui/pages/storage/deletion.ts'
+import { deletionOf } from '../../../../src/web/ui/pages/storage/deletion.ts'
 
 const from = '2026-12-24 15:00'
 const until = '2026-12-24 16:00'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { boundsOf, bucketsOf, columnsOf, quantileOf } from '../../../src/ui/graphs/histograms.ts'
+import { boundsOf, bucketsOf, columnsOf, quantileOf } from '../../../../src/web/ui/graphs/histograms.ts'
 
 const columns = (...buckets: (readonly [rule: number, lower: string, upper: string, count: string])[]) =>
   columnsOf([{ histograms: [[1, { count: '2', sum: '3', buckets }]] }])

@@ -1,9 +1,9 @@
 // What the pages of incidents find in samples, annotations and their addresses.
 import { expect, it } from 'vitest'
-import { splitAtLinks } from '../../../src/ui/incidents/links-in-text.ts'
-import { defaultRange, selectorsOf } from '../../../src/ui/incidents/list-filter.ts'
-import { rangeAround } from '../../../src/ui/incidents/ranges.ts'
-import { isRelated, targetEvents } from '../../../protocols/http/target-events.ts'
+import { splitAtLinks } from '../../../../src/web/ui/incidents/links-in-text.ts'
+import { defaultRange, selectorsOf } from '../../../../src/web/ui/incidents/list-filter.ts'
+import { rangeAround } from '../../../../src/web/ui/incidents/ranges.ts'
+import { isRelated, targetEvents } from '../../../../protocols/http/target-events.ts'
 
 /** A sample every 10 s from 1,000 s; `_` stands for none. */
 const series = (name, instance, values, more = {}) => ({

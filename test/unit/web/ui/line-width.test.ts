@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { emphasize } from '../../../src/ui/graphs/line-width.ts'
+import { emphasize } from '../../../../src/web/ui/graphs/line-width.ts'
 
 it('makes the line that is pointed at thicker, until another one is', () => {
   const series: { width?: number }[] = [{}, {}, {}]

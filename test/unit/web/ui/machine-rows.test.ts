@@ -1,6 +1,6 @@
 // test/e2e/machines.long.test.ts runs the query itself.
 import { expect, it } from 'vitest'
-import { machinesOf } from '../../../src/ui/pages/overview/machine-rows.ts'
+import { machinesOf } from '../../../../src/web/ui/pages/overview/machine-rows.ts'
 
 const results = (instance, values, labels = {}) =>
   Object.entries(values).map(([name, value]) => ({

@@ -1,8 +1,8 @@
 // What the metrics explorer makes of names and metadata.
 import { expect, it } from 'vitest'
-import { metricsOf } from '../../../protocols/http/metric-types.ts'
-import { inListOrder } from '../../../src/ui/pages/explore/metric-order.ts'
-import { expressionOf } from '../../../src/ui/queries/metrics.ts'
+import { metricsOf } from '../../../../protocols/http/metric-types.ts'
+import { inListOrder } from '../../../../src/web/ui/pages/explore/metric-order.ts'
+import { expressionOf } from '../../../../src/web/ui/queries/metrics.ts'
 
 const metadata = {
   requests: [{ type: 'counter', help: 'Requests.', unit: '' }],

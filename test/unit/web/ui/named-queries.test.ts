@@ -7,8 +7,8 @@ import {
   namedMax,
   namedQueries,
   nameQuery,
-} from '../../../src/ui/queries/named-queries.ts'
-import { noteQuery, pastQueries } from '../../../src/ui/queries/query-history.ts'
+} from '../../../../src/web/ui/queries/named-queries.ts'
+import { noteQuery, pastQueries } from '../../../../src/web/ui/queries/query-history.ts'
 
 let kept: Map<string, string>
 let room = Infinity

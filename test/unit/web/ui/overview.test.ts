@@ -1,10 +1,10 @@
 // The headline, the services and the changes of the overview.
 import { expect, it } from 'vitest'
-import { alertChanges } from '../../../src/ui/pages/overview/alert-changes.ts'
-import { tag } from '../../../src/ui/pages/overview/combined-query.ts'
-import { headlineOf } from '../../../src/ui/pages/overview/headline.ts'
-import { servicesOf, sourcesOf } from '../../../src/ui/pages/overview/service-rows.ts'
-import { targetChanges } from '../../../src/ui/pages/overview/target-changes.ts'
+import { alertChanges } from '../../../../src/web/ui/pages/overview/alert-changes.ts'
+import { tag } from '../../../../src/web/ui/pages/overview/combined-query.ts'
+import { headlineOf } from '../../../../src/web/ui/pages/overview/headline.ts'
+import { servicesOf, sourcesOf } from '../../../../src/web/ui/pages/overview/service-rows.ts'
+import { targetChanges } from '../../../../src/web/ui/pages/overview/target-changes.ts'
 
 const well = {
   data: 'reliable',

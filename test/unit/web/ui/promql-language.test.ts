@@ -5,7 +5,7 @@ import type { EditorView } from '@codemirror/view'
 import { highlightTree, tagHighlighter, tags } from '@lezer/highlight'
 import { PromQLExtension } from '@prometheus-io/codemirror-promql'
 import { expect, it } from 'vitest'
-import { mistakesOf, newerCompletion, promqlLanguage } from '../../../src/ui/queries/promql-language.ts'
+import { mistakesOf, newerCompletion, promqlLanguage } from '../../../../src/web/ui/queries/promql-language.ts'
 
 const promql = new PromQLExtension()
 const open = (doc: string): EditorState => EditorState.create({ doc, extensions: [promqlLanguage] })

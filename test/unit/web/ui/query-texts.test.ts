@@ -1,10 +1,10 @@
 // The sentences of Explain, and the numbers in a graph's legend.
 import { expect, it } from 'vitest'
-import { queryParts } from '../../../src/query/query-parts.ts'
-import { stableFeatures } from '../../../src/promql/parse/parse.ts'
-import { parseExpr } from '../../../src/promql/parse/parse.ts'
-import { columnFormat } from '../../../src/ui/graphs/values.ts'
-import { describePart } from '../../../src/ui/pages/query/query-descriptions.ts'
+import { queryParts } from '../../../../src/storage/query/query-parts.ts'
+import { stableFeatures } from '../../../../src/promql/parse/parse.ts'
+import { parseExpr } from '../../../../src/promql/parse/parse.ts'
+import { columnFormat } from '../../../../src/web/ui/graphs/values.ts'
+import { describePart } from '../../../../src/web/ui/pages/query/query-descriptions.ts'
 
 it.each([
   ['rate', 'Selects the latest sample of each matching series.'],

@@ -1,6 +1,6 @@
 // The step of a graph in addresses of Prometheus' query page, and as it is typed.
 import { expect, it } from 'vitest'
-import { readResolution, resolutionText, stepOf, typedResolution } from '../../../src/ui/graphs/resolution.ts'
+import { readResolution, resolutionText, stepOf, typedResolution } from '../../../../src/web/ui/graphs/resolution.ts'
 
 const hourMs = 3_600_000
 

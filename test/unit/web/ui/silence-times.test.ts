@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { silenceTimes, timeFieldsOf } from '../../../src/ui/pages/silences/silence-times.ts'
-import { timeText } from '../../../src/ui/text.ts'
+import { silenceTimes, timeFieldsOf } from '../../../../src/web/ui/pages/silences/silence-times.ts'
+import { timeText } from '../../../../src/web/ui/text.ts'
 
 const at = (hours: number) => Date.UTC(2026, 0, 10) + hours * 3_600_000
 const times = (start: number, end: number) => ({

@@ -1,7 +1,7 @@
 // Highlighting of PromQL and YAML, and the outline of a configuration.
 import { expect, it } from 'vitest'
-import { configParts } from '../../../src/ui/pages/status/config-outline.ts'
-import { sourceTokens } from '../../../src/ui/parts/source-tokens.ts'
+import { configParts } from '../../../../src/web/ui/pages/status/config-outline.ts'
+import { sourceTokens } from '../../../../src/web/ui/parts/source-tokens.ts'
 
 it.each([
   ['promql', 'sum by (le) (rate(a5[5m])) > 0.5', 'k:sum k:by k:rate n:5m n:0.5'],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { targetHint } from '../../../src/ui/pages/targets/target-hint.ts'
+import { targetHint } from '../../../../src/web/ui/pages/targets/target-hint.ts'
 
 const html =
   'received unsupported Content-Type "text/html; charset=utf-8" and no fallback_scrape_protocol specified for target'

@@ -1,9 +1,9 @@
 // Numbers and times as people read and type them.
 import { expect, it } from 'vitest'
-import { countText, durationText, seriesText, shortNumber, tickTexts, timeText } from '../../../src/ui/text.ts'
-import { valueText } from '../../../src/ui/pages/query/query-value.ts'
-import { ticksWithUnit, loadUnits } from '../../../src/ui/graphs/values.ts'
-import { readTime } from '../../../src/ui/time/read-time.ts'
+import { countText, durationText, seriesText, shortNumber, tickTexts, timeText } from '../../../../src/web/ui/text.ts'
+import { valueText } from '../../../../src/web/ui/pages/query/query-value.ts'
+import { ticksWithUnit, loadUnits } from '../../../../src/web/ui/graphs/values.ts'
+import { readTime } from '../../../../src/web/ui/time/read-time.ts'
 
 it.each([
   [0, '0'],

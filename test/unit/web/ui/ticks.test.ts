@@ -1,7 +1,7 @@
 // The ticks of axes are round in their unit.
 import { expect, it } from 'vitest'
-import { axisTexts } from '../../../src/ui/dashboard/panels/lines.ts'
-import { tickSteps } from '../../../src/ui/graphs/ticks.ts'
+import { axisTexts } from '../../../../src/web/ui/dashboard/panels/lines.ts'
+import { tickSteps } from '../../../../src/web/ui/graphs/ticks.ts'
 
 it.each([
   { unit: 's', least: 0.15, step: 0.2 },

@@ -1,11 +1,11 @@
 // Time ranges: their names, how they are typed and moved, and how the query page has them in its address.
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { rangeText, readEnd } from '../../../src/ui/time/range-text.ts'
+import { rangeText, readEnd } from '../../../../src/web/ui/time/range-text.ts'
 
 // The module of addresses reads the document when it is loaded
 vi.stubGlobal('document', { documentElement: { dataset: {} } })
-const { queriedTimes, rangeValues, readRange } = await import('../../../src/ui/pages/query/query-range.ts')
-const { movedRange, resolveRange } = await import('../../../src/ui/time/range.ts')
+const { queriedTimes, rangeValues, readRange } = await import('../../../../src/web/ui/pages/query/query-range.ts')
+const { movedRange, resolveRange } = await import('../../../../src/web/ui/time/range.ts')
 vi.unstubAllGlobals()
 
 /** Noon in Berlin, on the day after its clocks were set forward. */

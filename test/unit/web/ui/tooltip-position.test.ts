@@ -1,6 +1,6 @@
 // The tooltip of a graph stays in the window, and never covers the pointer.
 import { expect, it } from 'vitest'
-import { tooltipPosition } from '../../../src/ui/graphs/tooltip-position.ts'
+import { tooltipPosition } from '../../../../src/web/ui/graphs/tooltip-position.ts'
 
 it.each([
   { width: 1440, height: 900, cardWidth: 512 },

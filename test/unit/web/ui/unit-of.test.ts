@@ -1,9 +1,9 @@
 // Units of graphs come from the names of metrics.
 import { expect, it } from 'vitest'
-import { parseExpr } from '../../../src/promql/parse/parse.ts'
-import { queryParts } from '../../../src/query/query-parts.ts'
-import { unitOf } from '../../../src/ui/graphs/unit-of.ts'
-import { loadUnits, ticksWithUnit, valueText } from '../../../src/ui/graphs/values.ts'
+import { parseExpr } from '../../../../src/promql/parse/parse.ts'
+import { queryParts } from '../../../../src/storage/query/query-parts.ts'
+import { unitOf } from '../../../../src/web/ui/graphs/unit-of.ts'
+import { loadUnits, ticksWithUnit, valueText } from '../../../../src/web/ui/graphs/values.ts'
 
 const features = {
   experimentalFunctions: false,

@@ -1,6 +1,6 @@
 // DingTalk, an extension of Promhive.
-import { hmacSha256 } from '../../../base/digests.ts'
-import { always, bool, field, list, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { hmacSha256 } from '../../../../core/base/digests.ts'
+import { always, bool, field, list, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
 import { bodyBytes, hook, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'

@@ -1,5 +1,5 @@
 // Discord. Source: alertmanager notify/discord.
-import { address, field, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { address, field, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { filled, hook, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'

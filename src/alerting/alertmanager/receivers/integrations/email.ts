@@ -1,10 +1,20 @@
 // Mail. Source: alertmanager notify/email.
-import { PromhiveError } from '../../../base/errors.ts'
-import { parseAddress } from '../../../model/net/address.ts'
-import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../schema/http-client.ts'
-import { always, bool, field, map, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
-import { quote } from '../../../model/labels.ts'
-import type { MailFailure, MailServer, OutgoingMail, UnreachedRecipients } from '../../../ports/mail.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import { parseAddress } from '../../../../core/model/net/address.ts'
+import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../../core/schema/http-client.ts'
+import {
+  always,
+  bool,
+  field,
+  map,
+  optional,
+  type Report,
+  struct,
+  text,
+  type ValueOf,
+} from '../../../../core/schema/schema.ts'
+import { quote } from '../../../../core/model/labels.ts'
+import type { MailFailure, MailServer, OutgoingMail, UnreachedRecipients } from '../../../../core/ports/mail.ts'
 import { formatTime } from '../../../template/time.ts'
 import type { Notification } from '../../notification.ts'
 import { DeferredRecipients } from '../deferred-recipients.ts'

@@ -1,5 +1,5 @@
 // Google Chat, an extension of Promhive.
-import { always, bool, struct, type ValueOf } from '../../../schema/schema.ts'
+import { always, bool, struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { bodyBytes, groupHash, hook, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'

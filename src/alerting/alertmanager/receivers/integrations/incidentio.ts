@@ -1,5 +1,15 @@
 // incident.io. Source: alertmanager notify/incidentio.
-import { always, field, filePath, goDuration, map, struct, text, uint, type ValueOf } from '../../../schema/schema.ts'
+import {
+  always,
+  field,
+  filePath,
+  goDuration,
+  map,
+  struct,
+  text,
+  uint,
+  type ValueOf,
+} from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
 import { bearer, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'
@@ -7,7 +17,7 @@ import type { Integration, IntegrationDependencies, Send } from '../dependencies
 import { plainAlertsMax, shortened } from '../plain-form.ts'
 import { mostThatFit } from '../size-limit.ts'
 import { firstAlerts, webhookMessage } from './webhook.ts'
-import { utf8Length } from '../../../base/bytes.ts'
+import { utf8Length } from '../../../../core/base/bytes.ts'
 
 const section = struct(
   'incidentio.plain',

@@ -18,8 +18,8 @@ import {
   struct,
   text,
   type ValueOf,
-} from '../../../schema/schema.ts'
-import { quote } from '../../../model/labels.ts'
+} from '../../../../core/schema/schema.ts'
+import { quote } from '../../../../core/model/labels.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
 import { groupHash, post, type StatusRules } from '../exchange.ts'

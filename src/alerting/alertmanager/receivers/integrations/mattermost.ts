@@ -9,7 +9,7 @@ import {
   text,
   type Report,
   type ValueOf,
-} from '../../../schema/schema.ts'
+} from '../../../../core/schema/schema.ts'
 import { filled, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'

@@ -1,5 +1,5 @@
 // Microsoft Teams by workflows. Source: alertmanager notify/msteamsv2.
-import { struct, type ValueOf } from '../../../schema/schema.ts'
+import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { hook } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'

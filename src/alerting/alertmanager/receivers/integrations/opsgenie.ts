@@ -1,5 +1,5 @@
 // Opsgenie. Source: alertmanager notify/opsgenie.
-import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'
 import { filled, groupHash, post, secretOf } from '../exchange.ts'

@@ -11,7 +11,7 @@ import {
   text,
   type Report,
   type ValueOf,
-} from '../../../schema/schema.ts'
+} from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
 import { filled, groupHash, jsonText, post, secretOf } from '../exchange.ts'
@@ -23,7 +23,7 @@ import { type PlainForm, shortened } from '../plain-form.ts'
 import { fillStructure } from '../payload.ts'
 import { moreAlerts, mostThatFit, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
-import { utf8Length } from '../../../base/bytes.ts'
+import { utf8Length } from '../../../../core/base/bytes.ts'
 
 const defaultDetails = {
   firing: '{{ .Alerts.Firing | toJson }}',

@@ -1,6 +1,6 @@
 // Pushover. Source: alertmanager notify/pushover.
-import { escapeQuery } from '../../../base/escapes.ts'
-import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { escapeQuery } from '../../../../core/base/escapes.ts'
+import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { post, secretOf } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'

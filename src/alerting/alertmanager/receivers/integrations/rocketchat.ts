@@ -10,7 +10,7 @@ import {
   text,
   type Report,
   type ValueOf,
-} from '../../../schema/schema.ts'
+} from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
 import { filled, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'

@@ -1,5 +1,5 @@
 // Slack. Source: alertmanager notify/slack.
-import { Secret } from '../../../base/secret.ts'
+import { Secret } from '../../../../core/base/secret.ts'
 import {
   address,
   always,
@@ -12,7 +12,7 @@ import {
   text,
   type Report,
   type ValueOf,
-} from '../../../schema/schema.ts'
+} from '../../../../core/schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
 import { type ReceiverResponse, jsonObject } from '../response.ts'
 import { accept, requestedWaitMs, bearer, exchange, filled, secretOf } from '../exchange.ts'

@@ -10,7 +10,7 @@ import {
   struct,
   text,
   type ValueOf,
-} from '../../../schema/schema.ts'
+} from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
 import { contentStatuses, exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
@@ -18,7 +18,7 @@ import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fie
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters, type SizeLimit } from '../size-limit.ts'
-import { utf8Length } from '../../../base/bytes.ts'
+import { utf8Length } from '../../../../core/base/bytes.ts'
 
 const section = struct(
   'telegram.plain',

@@ -1,5 +1,5 @@
 // VictorOps. Source: alertmanager notify/victorops.
-import { always, field, map, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { always, field, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
 import { groupHash, post, secretOf } from '../exchange.ts'

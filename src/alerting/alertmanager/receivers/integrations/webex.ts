@@ -1,6 +1,6 @@
 // Sends notifications to a Webex room: as Markdown, or as plain text (`plain`) if that message was refused.
 // Source: alertmanager notify/webex.
-import { always, field, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { always, field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { filled, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'

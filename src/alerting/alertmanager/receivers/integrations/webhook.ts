@@ -1,5 +1,14 @@
 // Webhooks: the notification as JSON, or a custom payload. Source: alertmanager notify/webhook.
-import { always, anything, field, filePath, goDuration, struct, uint, type ValueOf } from '../../../schema/schema.ts'
+import {
+  always,
+  anything,
+  field,
+  filePath,
+  goDuration,
+  struct,
+  uint,
+  type ValueOf,
+} from '../../../../core/schema/schema.ts'
 import type { Notification } from '../../notification.ts'
 import { plainData } from '../../templates/data.ts'
 import { jsonText, post, secretOf } from '../exchange.ts'

@@ -1,9 +1,9 @@
 // WeChat Work: requests a token, which is valid for two hours, then sends the message. Source: alertmanager
 // notify/wechat.
 
-import { escapeQuery } from '../../../base/escapes.ts'
-import { field, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
-import { quote } from '../../../model/labels.ts'
+import { escapeQuery } from '../../../../core/base/escapes.ts'
+import { field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
+import { quote } from '../../../../core/model/labels.ts'
 import { jsonObject } from '../response.ts'
 import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'

@@ -2,10 +2,10 @@
 // directly while the log was down. It is only a cache. Without it, the writers send all these records again.
 //
 //   ┌ CRC-32C of the rest <u32, little-endian> ┬ Checkpoint as MessagePack ┐
-import { msgpackCodec } from '../../../../protocols/msgpack.ts'
-import { crc32c } from '../../../base/crc32c.ts'
-import { unlessAbsent } from '../../../base/file-errors.ts'
-import { replaceFile, type Disk } from '../../../ports/disk.ts'
+import { msgpackCodec } from '../../../../../protocols/msgpack.ts'
+import { crc32c } from '../../../../core/base/crc32c.ts'
+import { unlessAbsent } from '../../../../core/base/file-errors.ts'
+import { replaceFile, type Disk } from '../../../../core/ports/disk.ts'
 import { corrupt } from '../../../tsdb/block/corrupt.ts'
 import type { HintedRecord } from '../../shared/operations.ts'
 

@@ -9,8 +9,8 @@
 // `main` is always the regular shard, which follows the log. Its hints are in temporary heads and blocks beside it
 // (shard-hints.ts). The newest of these heads, `open`, takes the records. A parameter `shards` has a 1 for each shard
 // that is read; null means all.
-import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
-import { messageOf } from '../../../base/errors.ts'
+import type { BatchDeletion } from '../../../../../protocols/bus/batch-parts.ts'
+import { messageOf } from '../../../../core/base/errors.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import type { Head } from '../../../tsdb/head/head.ts'

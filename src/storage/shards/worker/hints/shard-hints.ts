@@ -6,12 +6,12 @@
 // Nothing is ever removed from a head or a block. Each is replaced as a whole, and stays readable for the queries that
 // have it. The checkpoint is a file that lets a restarted process keep the blocks. It lists them, and has the
 // announcements (the labels of series) that later records refer to.
-import { messageOf } from '../../../base/errors.ts'
-import { largest } from '../../../base/extremes.ts'
-import type { Logger } from '../../../base/logger.ts'
-import type { Steps } from '../../../base/steps.ts'
-import type { Clock, Timer } from '../../../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../../ports/disk.ts'
+import { messageOf } from '../../../../core/base/errors.ts'
+import { largest } from '../../../../core/base/extremes.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import type { Steps } from '../../../../core/base/steps.ts'
+import type { Clock, Timer } from '../../../../core/ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../../../core/ports/disk.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { ChunkStore, type ChunkStoreProblem } from '../../../tsdb/head/chunk-store.ts'
 import { hiveHiddenMsMax } from '../../shared/isolation.ts'

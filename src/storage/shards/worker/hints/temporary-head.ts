@@ -4,12 +4,12 @@
 // A publisher (a writer) announces the labels of a series once, and then refers to it by a number, its ref. For each
 // publisher, `refs` maps a ref to an entry: the series' number in the head + 1, or 0 for an unused ref. `replicas`
 // concerns the two servers of an HA pair, not the replicas of a shard.
-import { BatchColumns, decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
-import { ByteWriter } from '../../../base/bytes.ts'
-import { growTo } from '../../../base/grow-column.ts'
-import { silentLogger } from '../../../base/logger.ts'
-import { writeReplicaTag } from '../../../model/senders/replica-tag.ts'
-import { setReplica } from '../../../pairs/record-verdicts.ts'
+import { BatchColumns, decodeWriteBatch, WriteBatchBuilder } from '../../../../../protocols/bus/write-batch.ts'
+import { ByteWriter } from '../../../../core/base/bytes.ts'
+import { growTo } from '../../../../core/base/grow-column.ts'
+import { silentLogger } from '../../../../core/base/logger.ts'
+import { writeReplicaTag } from '../../../../core/model/senders/replica-tag.ts'
+import { setReplica } from '../../../../ingest/ha-pairs/record-verdicts.ts'
 import type { ChunkStore } from '../../../tsdb/head/chunk-store.ts'
 import { nextCapacity } from '../../../tsdb/head/columns.ts'
 import { ExemplarRing } from '../../../tsdb/head/exemplars.ts'

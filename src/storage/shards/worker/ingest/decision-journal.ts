@@ -4,13 +4,13 @@
 // too:
 //
 //   decisions-‹first offset›-‹last offset›   ┌ CRC-32C of the rest <u32 LE> │ a list of RecordDecisions as MessagePack ┐
-import { msgpackCodec } from '../../../../protocols/msgpack.ts'
-import { ByteWriter } from '../../../base/bytes.ts'
-import { crc32c } from '../../../base/crc32c.ts'
-import { messageOf } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import { finishSteps, type Steps } from '../../../base/steps.ts'
-import { syncDirectorySteps, type Disk } from '../../../ports/disk.ts'
+import { msgpackCodec } from '../../../../../protocols/msgpack.ts'
+import { ByteWriter } from '../../../../core/base/bytes.ts'
+import { crc32c } from '../../../../core/base/crc32c.ts'
+import { messageOf } from '../../../../core/base/errors.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import { finishSteps, type Steps } from '../../../../core/base/steps.ts'
+import { syncDirectorySteps, type Disk } from '../../../../core/ports/disk.ts'
 import { corrupt } from '../../../tsdb/block/corrupt.ts'
 import { encodeDecisions, type DecisionRange, type RecordDecisions } from '../../shared/decisions.ts'
 import { decisionFiles } from '../../shared/shard-files.ts'

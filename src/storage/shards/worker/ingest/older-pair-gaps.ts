@@ -1,12 +1,12 @@
 // Whether a late sample of an HA pair is stored, for the records of older releases. They must replay to the samples
 // that those releases have stored.
-import { reachSteps, shortStepMs, spacingSteps } from '../../../pairs/series-rule.ts'
-import { verdict } from '../../../pairs/series-state.ts'
-import { unknownStepMs } from '../../../pairs/timing.ts'
+import { reachSteps, shortStepMs, spacingSteps } from '../../../../ingest/ha-pairs/series-rule.ts'
+import { verdict } from '../../../../ingest/ha-pairs/series-state.ts'
+import { unknownStepMs } from '../../../../ingest/ha-pairs/timing.ts'
 import type { Bounds } from '../../shared/record-bounds.ts'
 import { isInHead, type StoredShard } from './nearby-samples.ts'
 
-/** Release 0.2: see src/pairs/older-series-rule.ts. */
+/** Release 0.2: see src/ingest/ha-pairs/older-series-rule.ts. */
 export function fillsGapWithoutElection(
   { head, minTime }: StoredShard,
   bounds: Bounds,
@@ -22,7 +22,7 @@ export function fillsGapWithoutElection(
   return !isInHead(head, series, timeMs - stepMs / 2, timeMs + stepMs / 2)
 }
 
-/** Releases 0.3 to 0.8, for a sample of the elected server: see src/pairs/older-elected-rule.ts. */
+/** Releases 0.3 to 0.8, for a sample of the elected server: see src/ingest/ha-pairs/older-elected-rule.ts. */
 export function fillsGapByEstimatedStep(
   { head }: StoredShard,
   judged: number,

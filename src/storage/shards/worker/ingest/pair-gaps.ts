@@ -1,15 +1,15 @@
 // Finds the late samples of an HA pair that are no duplicates, by looking for stored samples around them. Those of
 // either server may fill a gap, but must not be mixed with their partner's. They arrive when a server sends its backlog
 // or has parallel queues, and in a hive when a node sends the records that it spooled while NATS was down.
-import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
-import { origin } from '../../../model/senders/sample-origin.ts'
-import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../pairs/series-rule.ts'
-import { verdict } from '../../../pairs/series-state.ts'
-import { unknownStepMs } from '../../../pairs/timing.ts'
+import type { WriteBatch } from '../../../../../protocols/bus/batch-parts.ts'
+import { origin } from '../../../../core/model/senders/sample-origin.ts'
+import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../../ingest/ha-pairs/series-rule.ts'
+import { verdict } from '../../../../ingest/ha-pairs/series-state.ts'
+import { unknownStepMs } from '../../../../ingest/ha-pairs/timing.ts'
 import type { Bounds } from '../../shared/record-bounds.ts'
 import { isElectedInBlocks, isInHead, isStandbyInBlocks, lastInHead, type StoredShard } from './nearby-samples.ts'
 import { fillsGapByEstimatedStep, fillsGapWithoutElection } from './older-pair-gaps.ts'
-import { replicaOfEntry, type PublisherRefs } from '../../../pairs/record-verdicts.ts'
+import { replicaOfEntry, type PublisherRefs } from '../../../../ingest/ha-pairs/record-verdicts.ts'
 
 type JudgedRecord = Readonly<{
   batch: WriteBatch

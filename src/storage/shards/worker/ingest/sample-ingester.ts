@@ -1,22 +1,22 @@
 // Appends the floats and histograms of a shard's records to the head. It decides for each sample whether it is in
 // order, late, a duplicate or rejected. Samples in order take the head's fast paths, many in one call. Remote write
 // follows these decisions.
-import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
-import type { Histogram } from '../../../model/histogram.ts'
-import { origin } from '../../../model/senders/sample-origin.ts'
-import { isStale, isStaleAt, staleNaN } from '../../../model/staleness.ts'
+import type { WriteBatch } from '../../../../../protocols/bus/batch-parts.ts'
+import type { Histogram } from '../../../../core/model/histogram.ts'
+import { origin } from '../../../../core/model/senders/sample-origin.ts'
+import { isStale, isStaleAt, staleNaN } from '../../../../core/model/staleness.ts'
 import { staleHistogram } from '../../../tsdb/chunks/histogram.ts'
 import { chunkTimeMax } from '../../../tsdb/chunks/xor-append.ts'
-import { verdict } from '../../../pairs/series-state.ts'
+import { verdict } from '../../../../ingest/ha-pairs/series-state.ts'
 import { outcome, type Head } from '../../../tsdb/head/head.ts'
 import type { SeriesLimiter } from '../../../tsdb/head/series-limiter.ts'
 import type { SeriesPart } from '../../../tsdb/query/merged-source.ts'
 import { mayBeBacklog, mayHaveLate, type Bounds } from '../../shared/record-bounds.ts'
 import { isCovered } from './pair-gaps.ts'
-import type { PublisherRefs } from '../../../pairs/record-verdicts.ts'
+import type { PublisherRefs } from '../../../../ingest/ha-pairs/record-verdicts.ts'
 import { counted } from '../../shared/counts.ts'
 import { decision, receiverBoundMs, type Decision } from '../../shared/decisions.ts'
-import { HistogramOrder, orderKey } from '../../../../protocols/bus/histogram-order.ts'
+import { HistogramOrder, orderKey } from '../../../../../protocols/bus/histogram-order.ts'
 import {
   type OverLimitList,
   refusedBesideFloat,

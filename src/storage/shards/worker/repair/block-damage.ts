@@ -8,10 +8,10 @@
 //
 // An import key identifies a foreign block in the manifests. To set a block aside is to stop serving it, and to keep
 // its files under another name.
-import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
-import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import type { Disk } from '../../../ports/disk.ts'
+import type { ForeignBlock, Loss, TimeSpan } from '../../../../../protocols/bus/repair-messages.ts'
+import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import type { Disk } from '../../../../core/ports/disk.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
 import { readMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
@@ -23,11 +23,11 @@ import { importKey, isForeign, shardOf } from '../block-owners.ts'
 import type { WorkerBlocks } from '../blocks.ts'
 import type { Manifests } from './manifests.ts'
 import type { Shard } from '../shard.ts'
-import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { BatchDeletion } from '../../../../../protocols/bus/batch-parts.ts'
 import { deletionsFor, precedes } from '../../shared/ledger.ts'
-import { integer, object, text } from '../../../base/shape.ts'
-import type { Clock } from '../../../ports/clock.ts'
-import { readState, writeState } from '../../../ports/state-file.ts'
+import { integer, object, text } from '../../../../core/base/shape.ts'
+import type { Clock } from '../../../../core/ports/clock.ts'
+import { readState, writeState } from '../../../../core/ports/state-file.ts'
 
 export type BlockDamageDependencies = Readonly<{
   disk: Disk

@@ -1,11 +1,11 @@
 // Measures what foreign blocks will take in each shard, by writing the blocks that the import and its compaction will
 // leave. Their own sizes do not tell: shards differ in size, each repeats a part of the index, and a backup has many
 // samples once for each replica.
-import type { ImportSizes } from '../../../../protocols/bus/repair-messages.ts'
-import { modulusOf, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
-import type { Steps } from '../../../base/steps.ts'
-import type { ShardId } from '../../../model/ids.ts'
-import { withinRoom } from '../../../ports/disk-reserve.ts'
+import type { ImportSizes } from '../../../../../protocols/bus/repair-messages.ts'
+import { modulusOf, shardOfHash } from '../../../../../protocols/bus/shard-numbers.ts'
+import type { Steps } from '../../../../core/base/steps.ts'
+import type { ShardId } from '../../../../core/model/ids.ts'
+import { withinRoom } from '../../../../core/ports/disk-reserve.ts'
 import { mergedFormat, newCompaction } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'

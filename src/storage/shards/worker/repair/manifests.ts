@@ -1,10 +1,10 @@
 // The manifests of a storage worker's shards (../../shared/manifest-file.ts). A change takes effect at once, even on a
 // full disk. `save` makes it durable, and must succeed before anything that would hide a loss from the next start, such
 // as a head snapshot.
-import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
-import { messageOf } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import type { Disk } from '../../../ports/disk.ts'
+import type { Loss } from '../../../../../protocols/bus/repair-messages.ts'
+import { messageOf } from '../../../../core/base/errors.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import type { Disk } from '../../../../core/ports/disk.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
 import { spanOf } from '../../shared/losses.ts'
 import {
@@ -19,7 +19,7 @@ import { shardDirectory } from '../../shared/shard-files.ts'
 import type { WorkerSetup } from '../../shared/worker-protocol.ts'
 import { distinct, withoutImplied } from '../../shared/ledger.ts'
 import { removeOlderProgress } from '../../shared/older-manifests.ts'
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../../core/base/assert.ts'
 
 export type ManifestsDependencies = Readonly<{
   disk: Disk

@@ -1,12 +1,12 @@
 // The two ends of a repair or import: one node extracts a shard's samples in a time range as a block, and another adds
 // that block to its replica. Nothing is replaced, so two replicas with different damage can complete each other.
 // Compaction removes the duplicates.
-import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import { smallest } from '../../../base/extremes.ts'
-import { stepsWhile, type Steps } from '../../../base/steps.ts'
-import type { Labels } from '../../../model/labels.ts'
-import { withinRoom } from '../../../ports/disk-reserve.ts'
+import type { TimeSpan } from '../../../../../protocols/bus/repair-messages.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import { smallest } from '../../../../core/base/extremes.ts'
+import { stepsWhile, type Steps } from '../../../../core/base/steps.ts'
+import type { Labels } from '../../../../core/model/labels.ts'
+import { withinRoom } from '../../../../core/ports/disk-reserve.ts'
 import { linkBlock } from '../../../tsdb/block/directory.ts'
 import {
   blockHints,
@@ -34,7 +34,7 @@ import { hashFilterOf, passes } from '../foreign-blocks.ts'
 import type { Shard } from '../shard.ts'
 import type { WorkerState } from '../state.ts'
 import { deletionsFor } from '../../shared/ledger.ts'
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../../core/base/assert.ts'
 
 export const cacheBytes = 1 << 20
 export const seriesPerStep = 64

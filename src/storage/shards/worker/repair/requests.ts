@@ -1,7 +1,7 @@
 // A storage worker's handlers for verification, repair and imports. ../../shared/repair-operations.ts describes each
 // operation. A loss is a time range in which a replica may lack samples. A foreign block has series of all shards, and
 // each replica imports its own series from it.
-import type { ReplicaSummary } from '../../../../protocols/bus/repair-messages.ts'
+import type { ReplicaSummary } from '../../../../../protocols/bus/repair-messages.ts'
 import { spanOf } from '../../shared/losses.ts'
 import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
 import type { repairOperations } from '../../shared/repair-operations.ts'
@@ -12,7 +12,7 @@ import { importSizes } from './import-sizes.ts'
 import type { Shard } from '../shard.ts'
 import type { RequestHandler, WorkerState } from '../state.ts'
 import { precedes } from '../../shared/ledger.ts'
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../../core/base/assert.ts'
 
 type Operations = typeof repairOperations
 export type RepairHandlers = {

@@ -1,10 +1,10 @@
 // Reads all files of a storage worker's shards to find damage that no query has met: slowly once a day, and at full
 // speed on request. Head snapshots are left out, because they are replaced every few minutes.
-import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import { stepsWhile, type Steps } from '../../../base/steps.ts'
-import type { Clock, Timer } from '../../../ports/clock.ts'
-import type { Disk } from '../../../ports/disk.ts'
+import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import { stepsWhile, type Steps } from '../../../../core/base/steps.ts'
+import type { Clock, Timer } from '../../../../core/ports/clock.ts'
+import type { Disk } from '../../../../core/ports/disk.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
 import type { ScrubState } from '../../shared/inherited-state.ts'

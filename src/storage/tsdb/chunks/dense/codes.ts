@@ -6,7 +6,7 @@
 //
 // Numbers are for headers. Codes are a variant of Exp-Golomb codes: short for values of about k bits, and at most twice
 // the width for outliers, such as the fall of a counter. Unlike Huffman codes, they need no table in each chunk.
-import { PromhiveError } from '../../../base/errors.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
 import { highHalf, type BitWriter } from '../bits.ts'
 
 export const widthMax = 53

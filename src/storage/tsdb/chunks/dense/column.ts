@@ -4,7 +4,7 @@
 //   ┌ is signed <1> │ is sparse <1> │ order <6> │ gap order <6>, if sparse │ length of the codes │ codes ┐
 //
 // The length lets a reader stop after the integers that it needs, and still find the next column.
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../../core/base/assert.ts'
 import type { BitWriter } from '../bits.ts'
 import { damage, toSigned, toUnsigned, widthBits, writeCode, writeNumber, type CodeReader } from './codes.ts'
 import { chooseLayout, columnLengthMax, deltasOf, residueOf, type ColumnLayout } from './column-layout.ts'

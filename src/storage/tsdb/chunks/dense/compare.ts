@@ -1,5 +1,5 @@
 // Compares a series before and after a conversion, one chunk at a time.
-import { SampleColumns } from '../../../model/samples.ts'
+import { SampleColumns } from '../../../../core/model/samples.ts'
 import { decodeChunk, holdsFloats } from '../decode.ts'
 import { isSameChunk, type ChunkData } from '../encode.ts'
 

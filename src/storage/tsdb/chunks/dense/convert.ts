@@ -1,6 +1,6 @@
 // Converts the chunks of a series to the dense encoding and back. All functions take chunks that are sorted by time and
 // do not overlap, hold only a few of them decoded, and throw DECODE if one is damaged.
-import { SampleColumns } from '../../../model/samples.ts'
+import { SampleColumns } from '../../../../core/model/samples.ts'
 import { chunkEncoding, decodeChunk, holdsFloats, sampleCount } from '../decode.ts'
 import { samplesPerChunk, type ChunkData } from '../encode.ts'
 import { packXor } from '../xor-pack.ts'

@@ -10,7 +10,7 @@
 // 0, so that their corrections are simply their bits.
 //
 //   ┌ exponent <5> │ mantissas │ high corrections │ low corrections ┐
-import type { SampleColumns } from '../../../model/samples.ts'
+import type { SampleColumns } from '../../../../core/model/samples.ts'
 import type { BitWriter } from '../bits.ts'
 import { damage, type CodeReader } from './codes.ts'
 import { columnLengthMax, integerLimit } from './column-layout.ts'

@@ -1,7 +1,7 @@
 // Decodes a dense chunk, whose layout is in encode.ts. Dense chunks are long, so no column is read beyond the requested
 // range, and regular times are calculated. That keeps a query for one instant about as cheap as with short XOR chunks.
-import { firstAfter } from '../../../kernels/window.ts'
-import { SampleColumns } from '../../../model/samples.ts'
+import { firstAfter } from '../../../../promql/kernels/window.ts'
+import { SampleColumns } from '../../../../core/model/samples.ts'
 import { CodeReader, damage } from './codes.ts'
 import { columnLengthMax, integerLimit } from './column-layout.ts'
 import { ColumnReader } from './column.ts'

@@ -4,8 +4,8 @@
 //
 // A run is a sequence of samples with the same value. Most series have few runs. The starts are left out if there is
 // one run, or one for each sample. Times and starts are columns (column.ts), and values are decimals (decimals.ts).
-import { assert } from '../../../base/assert.ts'
-import { SampleColumns } from '../../../model/samples.ts'
+import { assert } from '../../../../core/base/assert.ts'
+import { SampleColumns } from '../../../../core/model/samples.ts'
 import { BitWriter } from '../bits.ts'
 import { writeNumber } from './codes.ts'
 import { chooseDeltaLayout, columnLengthMax, integerLimit } from './column-layout.ts'

@@ -5,10 +5,10 @@
 // The file has one checksum, but a read must not cost a whole file. So the running value of that checksum after every
 // 256 bytes is kept in memory: any range can be checked by continuing from the value before it. Nothing else is cached,
 // because a block cut reads more chunks than any cache holds, and the operating system caches the files anyway.
-import { crc32cOfView } from '../../../base/crc32c.ts'
-import { viewOf } from '../../../base/byte-ranges.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import type { Disk, DiskFile } from '../../../ports/disk.ts'
+import { crc32cOfView } from '../../../../core/base/crc32c.ts'
+import { viewOf } from '../../../../core/base/byte-ranges.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import type { Disk, DiskFile } from '../../../../core/ports/disk.ts'
 import { lookAheadBytes } from '../../chunks/xor.ts'
 
 const checkedBytes = 256

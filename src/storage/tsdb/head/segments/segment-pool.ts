@@ -3,10 +3,10 @@
 //
 // A segment that leaves memory before a snapshot needs it is spilled: written to ‹file›.tmp without a sync, so that
 // appends do not wait for the disk. The log still has its samples. The next snapshot syncs and renames the file.
-import { viewOf } from '../../../base/byte-ranges.ts'
-import { messageOf } from '../../../base/errors.ts'
-import type { Steps } from '../../../base/steps.ts'
-import type { Disk } from '../../../ports/disk.ts'
+import { viewOf } from '../../../../core/base/byte-ranges.ts'
+import { messageOf } from '../../../../core/base/errors.ts'
+import type { Steps } from '../../../../core/base/steps.ts'
+import type { Disk } from '../../../../core/ports/disk.ts'
 import { isDamage } from '../../block/corrupt.ts'
 import { fileName, readSegmentFile, SegmentReader, writeSegmentFile } from './segment-files.ts'
 import type { Bytes, Segment } from './segment.ts'

@@ -1,6 +1,6 @@
 // Limits the number and duration of current calls, and counts them. Unary calls and streams have separate limits.
 // Source: alertmanager api/connect/connect.go.
-import type { MetricsRegistry } from '../../../base/metrics.ts'
+import type { MetricsRegistry } from '../../../../core/base/metrics.ts'
 import type { EdgeClock } from '../../edge/routes.ts'
 
 /** Times are in milliseconds and sizes in bytes; 0 for no separate limit. */

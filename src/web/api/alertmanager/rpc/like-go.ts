@@ -2,7 +2,7 @@
 // uses.
 import { Code, ConnectError } from '@connectrpc/connect'
 import type { UniversalServerResponse } from '@connectrpc/connect/protocol'
-import { quote } from '../../../model/labels.ts'
+import { quote } from '../../../../core/model/labels.ts'
 import type { ApiRequest } from '../../edge/routes.ts'
 
 /** Checks a unary call of the Connect protocol. @throws ConnectError */

@@ -3,8 +3,8 @@
 import { toBinary } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { Code, ConnectError } from '@connectrpc/connect'
-import { registryOf } from '../../../../protocols/rpc/descriptors.ts'
-import { describedFiles, type ProtoFile } from '../../../../protocols/rpc/files.ts'
+import { registryOf } from '../../../../../protocols/rpc/descriptors.ts'
+import { describedFiles, type ProtoFile } from '../../../../../protocols/rpc/files.ts'
 
 export type ReflectionRequest = Readonly<{ host: string; messageRequest: Readonly<{ case?: string; value?: unknown }> }>
 

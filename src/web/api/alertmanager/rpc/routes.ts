@@ -1,8 +1,8 @@
 // Alertmanager's experimental API of remote procedures. Clients of Connect and gRPC-Web use paths below /api/, those of
 // gRPC paths at the root, without the route prefix. The code that serves them is loaded with the first call.
 // Source: alertmanager api/api.go.
-import { servedFiles } from '../../../../protocols/rpc/files.ts'
-import type { MetricsRegistry } from '../../../base/metrics.ts'
+import { servedFiles } from '../../../../../protocols/rpc/files.ts'
+import type { MetricsRegistry } from '../../../../core/base/metrics.ts'
 import type { EdgeClock, Route } from '../../edge/routes.ts'
 import type { AlertmanagerBackend } from '../backend.ts'
 import type { VersionInfo } from '../status-routes.ts'

@@ -6,9 +6,9 @@
 // The proxy comes first, because it may pass on an Authorization header that was meant for itself.
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { PromhiveError } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import { unmapped } from '../../../model/net/address.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import { unmapped } from '../../../../core/model/net/address.ts'
 import { plainError, type ApiResponse } from '../envelope.ts'
 import type { EdgeClock } from '../routes.ts'
 import { basicCredentials, type WebGuard } from '../web-security.ts'

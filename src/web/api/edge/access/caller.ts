@@ -1,5 +1,5 @@
 // An identified caller, with the union of all grants that name it.
-import { rights, type CallerData, type Credential, type Right } from '../../../../protocols/http/caller.ts'
+import { rights, type CallerData, type Credential, type Right } from '../../../../../protocols/http/caller.ts'
 import type { AccessOptions, Grant, Identity } from './options.ts'
 
 export class Caller {

@@ -1,9 +1,9 @@
 // Applies --web.access.file to requests: identifies their callers, and logs their changes.
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import { withoutCredentials } from '../../../model/net/url.ts'
+import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import { withoutCredentials } from '../../../../core/model/net/url.ts'
 import { type ApiResponse, plainError } from '../envelope.ts'
 import {
   prefixOf,

@@ -1,6 +1,6 @@
 // The routes that every program with an access file has: who the caller is, signing in and signing out.
-import { errorCodes, PromhiveError } from '../../../base/errors.ts'
-import { pathOf } from '../../../base/url-path.ts'
+import { errorCodes, PromhiveError } from '../../../../core/base/errors.ts'
+import { pathOf } from '../../../../core/base/url-path.ts'
 import { noContent, success, type ApiResponse } from '../envelope.ts'
 import type { ApiRequest, Route, Surface } from '../routes.ts'
 import { Caller } from './caller.ts'

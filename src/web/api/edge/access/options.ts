@@ -1,5 +1,5 @@
 // The options that the edge reads from `--web.access.file`. src/config/access-config.ts parses and checks the file.
-import type { Right } from '../../../../protocols/http/caller.ts'
+import type { Right } from '../../../../../protocols/http/caller.ts'
 
 export type Grant = Readonly<{
   users: readonly string[]

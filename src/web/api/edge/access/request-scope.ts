@@ -1,11 +1,11 @@
 // Finds the scope of a request. Each step can only narrow it:
 //
 //   tenants in the caller's grants ─▶ tenant headers of Mimir and Thanos ─▶ VictoriaMetrics' path, `extra_label` and `extra_filters[]`
-import { PromhiveError } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/logger.ts'
-import { quote } from '../../../model/labels.ts'
-import { equals, type Matcher } from '../../../model/matcher.ts'
-import { matcherOfValues, Scope } from '../../../model/scope.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import type { Logger } from '../../../../core/base/logger.ts'
+import { quote } from '../../../../core/model/labels.ts'
+import { equals, type Matcher } from '../../../../core/model/matcher.ts'
+import { matcherOfValues, Scope } from '../../../../core/model/scope.ts'
 import { badRequest, type Form } from '../form.ts'
 import type { ApiRequest, Route, Surface } from '../routes.ts'
 import type { Caller } from './caller.ts'

@@ -1,5 +1,5 @@
 // What follows from the right that a route declares.
-import { PromhiveError } from '../../../base/errors.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
 import { isUnsafeMethod } from '../cross-origin.ts'
 import type { Route } from '../routes.ts'
 import type { Caller } from './caller.ts'

@@ -1,6 +1,6 @@
 // Gives each scope its own instance of some routes, built on a backend that is restricted to the scope.
 // Their handlers never have the unrestricted backend, so none of them can forget to apply the scope.
-import type { Scope } from '../../../model/scope.ts'
+import type { Scope } from '../../../../core/model/scope.ts'
 import type { Route } from '../routes.ts'
 
 /** The number of scopes whose routes are kept. Building them again takes some microseconds. */

@@ -4,7 +4,7 @@
 //           sets the login cookie   replaces it by the session cookie
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { PromhiveError } from '../../../base/errors.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { EdgeClock } from '../routes.ts'
 import { groupNames } from './caller.ts'
 import type { AccessOptions, Identity, LoginChecks, SingleSignOn } from './options.ts'

@@ -1,7 +1,7 @@
 // Reads the headers of an authenticating reverse proxy. They count only on connections from the proxy's addresses.
 import type { IncomingMessage } from 'node:http'
 import { BlockList, isIP } from 'node:net'
-import { unmapped } from '../../../model/net/address.ts'
+import { unmapped } from '../../../../core/model/net/address.ts'
 import type { Identity, ProxyOptions } from './options.ts'
 
 export class TrustedProxy {

@@ -10,20 +10,20 @@ import {
   type DraftData,
   type DraftRequest,
   type VersionData,
-} from '../../../../protocols/http/dashboard-edits.ts'
-import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
-import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import { limits } from '../../../base/limits.ts'
-import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../../base/shape.ts'
-import { parsingCosts } from '../../../base/memory/text-cost.ts'
+} from '../../../../../protocols/http/dashboard-edits.ts'
+import type { Place } from '../../../../../protocols/http/dashboard-grid.ts'
+import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
+import { limits } from '../../../../core/base/limits.ts'
+import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../../../core/base/shape.ts'
+import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
 import { failure, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
 import { documentText, expectedVersionOf, ownerOf } from '../../edge/saved-documents.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
-import { splitTenantUid } from '../../../../protocols/http/dashboards.ts'
-import { Scope } from '../../../model/scope.ts'
-import { equals } from '../../../model/matcher.ts'
+import { splitTenantUid } from '../../../../../protocols/http/dashboards.ts'
+import { Scope } from '../../../../core/model/scope.ts'
+import { equals } from '../../../../core/model/matcher.ts'
 
 /** `tenant` is '' for a shared dashboard. */
 type Address = Readonly<{ uid: string; tenant: string }>

@@ -1,6 +1,6 @@
 // The labels that dashboards are generated from, in all local samples.
-import { Cancel } from '../../../base/cancel.ts'
-import type { Matcher } from '../../../model/matcher.ts'
+import { Cancel } from '../../../../core/base/cancel.ts'
+import type { Matcher } from '../../../../core/model/matcher.ts'
 import { maxTimeMs, minTimeMs } from '../parameters.ts'
 import type { SeriesBackend, SeriesQuery } from '../series-routes.ts'
 

@@ -1,14 +1,14 @@
 // Dashboards for the web application: the list, and single dashboards, for display, as a file for Grafana, or as they
 // were written.
 import { createHash } from 'node:crypto'
-import type { RuleGroupStatus, TargetMetadata } from '../../../../protocols/bus/status.ts'
-import type { DashboardData, DashboardList } from '../../../../protocols/http/dashboards.ts'
+import type { RuleGroupStatus, TargetMetadata } from '../../../../../protocols/bus/status.ts'
+import type { DashboardData, DashboardList } from '../../../../../protocols/http/dashboards.ts'
 import { success } from '../../edge/envelope.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { DashboardEditing } from './edit-routes.ts'
 import type { LabelLookups } from './label-lookups.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
-import type { Scope } from '../../../model/scope.ts'
+import type { Scope } from '../../../../core/model/scope.ts'
 
 /** The data that decides which built-in dashboards exist, and what they contain. */
 export type DashboardSource = LabelLookups &

@@ -1,8 +1,8 @@
 // The API route that explains why a PromQL expression has no result. Its data is null if there is a result.
-import { diagnosisPath, type QueryDiagnosis } from '../../../../protocols/http/diagnosis.ts'
-import type { Cancellation } from '../../../base/cancel.ts'
-import { expansionBytes } from '../../../base/memory/regex-size.ts'
-import type { Scope } from '../../../model/scope.ts'
+import { diagnosisPath, type QueryDiagnosis } from '../../../../../protocols/http/diagnosis.ts'
+import type { Cancellation } from '../../../../core/base/cancel.ts'
+import { expansionBytes } from '../../../../core/base/memory/regex-size.ts'
+import type { Scope } from '../../../../core/model/scope.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
 import { invalidParameter, timeOr } from '../parameters.ts'

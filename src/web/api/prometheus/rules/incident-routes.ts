@@ -8,12 +8,12 @@ import {
   type IncidentState,
   type IncidentSummary,
   type NotificationCount,
-} from '../../../../protocols/http/incidents.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import { timeZone, type TimeZone } from '../../../base/time-zone.ts'
-import { quote } from '../../../model/labels.ts'
-import type { Matcher } from '../../../model/matcher.ts'
-import { checkPatterns } from '../../../model/matching.ts'
+} from '../../../../../protocols/http/incidents.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import { timeZone, type TimeZone } from '../../../../core/base/time-zone.ts'
+import { quote } from '../../../../core/model/labels.ts'
+import type { Matcher } from '../../../../core/model/matcher.ts'
+import { checkPatterns } from '../../../../core/model/matching.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Form } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'

@@ -1,8 +1,8 @@
 // Saving rule groups: Mimir's ruler API, and what the web application needs besides it. Source: mimir pkg/ruler/api.go.
-import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
-import type { SavedGroupData, SavedRuleData } from '../../../../protocols/http/saved-rules.ts'
-import { errorCodes, PromhiveError } from '../../../base/errors.ts'
-import { limits } from '../../../base/limits.ts'
+import type { VersionData } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { SavedGroupData, SavedRuleData } from '../../../../../protocols/http/saved-rules.ts'
+import { errorCodes, PromhiveError } from '../../../../core/base/errors.ts'
+import { limits } from '../../../../core/base/limits.ts'
 import { plainError, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'

@@ -1,6 +1,6 @@
 // Shows the administrator what each tenant has saved, and removes it. That is never automatic, because grants may come
 // from a provider of logins, and a mistake in the access file must not stop a team's alerts.
-import { PromhiveError } from '../../../base/errors.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'

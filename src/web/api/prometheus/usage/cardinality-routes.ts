@@ -1,7 +1,7 @@
 // /api/promhive/cardinality/*: finds the cause of a growing number of series, and the metrics that nobody would miss.
-import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
-import type { Cancellation } from '../../../base/cancel.ts'
-import type { Matcher } from '../../../model/matcher.ts'
+import type { GrowthData, MetricUseData } from '../../../../../protocols/http/cardinality-responses.ts'
+import type { Cancellation } from '../../../../core/base/cancel.ts'
+import type { Matcher } from '../../../../core/model/matcher.ts'
 import { success } from '../../edge/envelope.ts'
 import { badRequest, type Form } from '../../edge/form.ts'
 import type { Route } from '../../edge/routes.ts'

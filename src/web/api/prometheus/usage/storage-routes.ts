@@ -1,6 +1,6 @@
 // /api/promhive/storage*: what takes the space of the disk, and how long it will last.
-import type { StorageContentsData, StorageData } from '../../../../protocols/http/storage-responses.ts'
-import type { Cancellation } from '../../../base/cancel.ts'
+import type { StorageContentsData, StorageData } from '../../../../../protocols/http/storage-responses.ts'
+import type { Cancellation } from '../../../../core/base/cancel.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'

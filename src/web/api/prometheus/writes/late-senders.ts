@@ -1,6 +1,6 @@
 // Shows in the web application whose samples are refused as too old or out of order. Senders drop such samples, and
 // only log it themselves.
-import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
 import type { ApiRequest, EdgeClock } from '../../edge/routes.ts'
 import { notices, type Notifications } from '../notifications.ts'
 

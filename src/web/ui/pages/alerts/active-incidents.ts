@@ -1,6 +1,6 @@
 // Loads the incidents (recorded occurrences of alerts) that are still active, because they have the exact times. The
 // rules API does not say when an alert began to fire, and its `activeAt` may shift after a restart.
-import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
+import type { IncidentList, ListedIncident } from '../../../../../protocols/http/incidents.ts'
 import { incidentsApi } from '../../incidents/incident-text.ts'
 import { callApi } from '../../server/api.ts'
 import { nowMs } from '../../server/clock.ts'

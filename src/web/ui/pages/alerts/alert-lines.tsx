@@ -1,7 +1,7 @@
 // The lines of /alerts. Each is an alert, or all alerts with the same name, and opens on a click.
 import { ChevronDown, ChevronRight } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { DecisionResponse } from '../../../../../protocols/http/decision-responses.ts'
 import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
 import { AlertList, AlertRow, MoreRows, Receivers, summaryOf, Suppression } from '../../alerts/alert-row.tsx'
 import { isOn, shownMax } from '../../browser/settings.ts'

@@ -1,7 +1,7 @@
 // The notifications of an alert's latest incident, from the record. All decisions of the Alertmanager open on a click.
 import { useState } from 'preact/hooks'
-import type { DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
-import type { Incident } from '../../../../protocols/http/incidents.ts'
+import type { DecisionsResponse } from '../../../../../protocols/http/decision-responses.ts'
+import type { Incident } from '../../../../../protocols/http/incidents.ts'
 import { incidentsApi } from '../../incidents/incident-text.ts'
 import { EventList, recordedEvents } from '../../incidents/event-list.tsx'
 import { smallest } from '../../graphs/extremes.ts'

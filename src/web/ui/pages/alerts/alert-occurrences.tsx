@@ -1,5 +1,5 @@
 // The incidents of an alert in the last thirty days.
-import type { IncidentList } from '../../../../protocols/http/incidents.ts'
+import type { IncidentList } from '../../../../../protocols/http/incidents.ts'
 import { selectorOf } from '../../alerts/alerts-of-alertmanager.ts'
 import { IncidentRows } from '../../incidents/incident-rows.tsx'
 import { listLink } from '../../incidents/incident-text.ts'

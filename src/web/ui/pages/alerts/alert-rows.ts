@@ -1,8 +1,8 @@
 // Combines the alerts of /alerts with an Alertmanager's decisions about them, sorts them, and groups them to lines.
 //
 // A row is one alert. A line is one entry of the list: a single row, or many similar rows folded together.
-import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
-import type { AlertData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { ListedIncident } from '../../../../../protocols/http/incidents.ts'
+import type { AlertData, RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { fateOf, finderOf, type Fate, summaryTextOf, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.ts'

@@ -1,6 +1,6 @@
 // Other active alerts with the same name: the labels that they share show whether a disk, its machine or the whole zone
 // is affected.
-import type { AlertData, TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
+import type { AlertData, TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { useApi } from '../../server/load.ts'
 import { alikeOf } from './alert-rows.ts'
 import { countText, type LabelSet } from '../../text.ts'

@@ -2,8 +2,12 @@
 //
 // In the API, `copies` is the replication factor. A shard's `ready` lists the nodes with an in-sync replica, and
 // `copying` those that are still building one.
-import { currentNodes, hasLeft } from '../../../../protocols/http/node-states.ts'
-import type { ClusterNodeStatus, ClusterStatus, ReplicaStatus } from '../../../../protocols/http/cluster-responses.ts'
+import { currentNodes, hasLeft } from '../../../../../protocols/http/node-states.ts'
+import type {
+  ClusterNodeStatus,
+  ClusterStatus,
+  ReplicaStatus,
+} from '../../../../../protocols/http/cluster-responses.ts'
 import type { StateKind } from '../../design/state.tsx'
 import { largest } from '../../graphs/extremes.ts'
 import { countText } from '../../text.ts'

@@ -2,8 +2,8 @@
 //
 // A hive is `settled` when every replica is on its intended node. Until then, `underWay` describes the remaining steps.
 // The kind of a `State`, such as `good` or `bad`, chooses its colour.
-import { hasLeft } from '../../../../protocols/http/node-states.ts'
-import type { ClusterStatus, ReplicaStatus } from '../../../../protocols/http/cluster-responses.ts'
+import { hasLeft } from '../../../../../protocols/http/node-states.ts'
+import type { ClusterStatus, ReplicaStatus } from '../../../../../protocols/http/cluster-responses.ts'
 import { Chips, stateChips } from '../../design/choices.tsx'
 import { Summary } from '../../design/disclosure.tsx'
 import { State } from '../../design/state.tsx'

@@ -5,7 +5,7 @@
 import { FlaskConical, Plus, X } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
+import type { QueryParts } from '../../../../../protocols/http/query-parts.ts'
 import { Button } from '../../design/button.tsx'
 import { Choice } from '../../design/choices.tsx'
 import { Expression } from '../../parts/expression.tsx'

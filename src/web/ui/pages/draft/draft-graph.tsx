@@ -1,7 +1,7 @@
 // The graph of a backtest.
 import { useMemo } from 'preact/hooks'
-import type { RuleBacktest } from '../../../../protocols/http/backtest.ts'
-import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { RuleBacktest } from '../../../../../protocols/http/backtest.ts'
+import type { SeriesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { columnsOf } from '../../graphs/columns.ts'
 import { colorOf, grey, red } from '../../graphs/line-colors.ts'
 import { Plot, type Shade } from '../../graphs/plot.tsx'

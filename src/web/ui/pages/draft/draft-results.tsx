@@ -1,7 +1,12 @@
 // What a backtest has found: when the alerts would have fired, and who would have been notified.
 import { BellOff, CircleCheck } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { AlertPeriod, Backtest, BacktestNotification, RuleBacktest } from '../../../../protocols/http/backtest.ts'
+import type {
+  AlertPeriod,
+  Backtest,
+  BacktestNotification,
+  RuleBacktest,
+} from '../../../../../protocols/http/backtest.ts'
 import { Button } from '../../design/button.tsx'
 import { Summary } from '../../design/disclosure.tsx'
 import { Empty } from '../../design/empty.tsx'

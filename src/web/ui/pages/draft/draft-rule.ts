@@ -1,5 +1,5 @@
 // An alerting rule that is being drafted: as the parameters of /draft, and as the files that users copy.
-import type { AlertingRuleData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { AlertingRuleData, RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 
 export type Pairs = readonly (readonly [name: string, value: string])[]
 

@@ -1,7 +1,7 @@
 // One metric of /explore: its graph, and a graph for each label. A click groups by a label, or selects a value.
 import { SquareCode, X } from 'lucide'
 import { useMemo } from 'preact/hooks'
-import type { Metric } from '../../../../protocols/http/metric-types.ts'
+import type { Metric } from '../../../../../protocols/http/metric-types.ts'
 import { useParameter } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
 import { matchersText, readMatchers, type Matcher } from '../../alerts/matchers.ts'

@@ -1,8 +1,8 @@
 // One label of a metric: a graph with a line for each of its most frequent values, and these values as its legend.
 import { Split } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import type { Metric } from '../../../../protocols/http/metric-types.ts'
-import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { Metric } from '../../../../../protocols/http/metric-types.ts'
+import type { SeriesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { escapedRegex, type Matcher } from '../../alerts/matchers.ts'
 import { useInView } from '../../dashboard/in-view.ts'
 import { Button } from '../../design/button.tsx'

@@ -1,6 +1,6 @@
 // Shows who uses a metric, and the relabelling rule that would drop it.
-import type { MetricUse, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
-import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
+import type { MetricUse, MetricUseData } from '../../../../../protocols/http/cardinality-responses.ts'
+import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Long } from '../../design/labels.tsx'
 import { State } from '../../design/state.tsx'
 import { CopyButton } from '../../parts/copy-button.tsx'

@@ -7,7 +7,7 @@ import {
   type ManualEntry,
   type ManualHeading,
   type ManualPage,
-} from '../../../../protocols/http/manual.ts'
+} from '../../../../../protocols/http/manual.ts'
 import { LinkButton } from '../../design/button.tsx'
 import { classes } from '../../design/classes.ts'
 import { Summary } from '../../design/disclosure.tsx'

@@ -1,6 +1,11 @@
 // The manual's two lists of pages: the short one beside every page, and the start page with descriptions.
 import { useEffect, useRef } from 'preact/hooks'
-import { contentsPage, manualLink, type ManualContents, type ManualGroup } from '../../../../protocols/http/manual.ts'
+import {
+  contentsPage,
+  manualLink,
+  type ManualContents,
+  type ManualGroup,
+} from '../../../../../protocols/http/manual.ts'
 import { PageHeader } from '../../design/page-header.tsx'
 import styles from './manual.module.css'
 

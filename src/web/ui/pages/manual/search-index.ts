@@ -1,6 +1,6 @@
 // Searches the sections of the manual. The browser builds the index, which would be larger to download than the text.
 import MiniSearch, { type SearchOptions } from 'minisearch'
-import type { ManualSection } from '../../../../protocols/http/manual.ts'
+import type { ManualSection } from '../../../../../protocols/http/manual.ts'
 
 export type Hit = Readonly<{
   /** The page and anchor, for `manualLink`. */

@@ -1,7 +1,7 @@
 // The sections of the manual that match a search, the best first.
 import { SearchX } from 'lucide'
 import { useEffect, useMemo } from 'preact/hooks'
-import { manualLink } from '../../../../protocols/http/manual.ts'
+import { manualLink } from '../../../../../protocols/http/manual.ts'
 import { Empty } from '../../design/empty.tsx'
 import { PageHeader } from '../../design/page-header.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'

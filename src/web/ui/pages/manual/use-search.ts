@@ -1,5 +1,5 @@
 // Loads the manual's text and the search library at the first search, and keeps the index until the tab is closed.
-import type { ManualSection } from '../../../../protocols/http/manual.ts'
+import type { ManualSection } from '../../../../../protocols/http/manual.ts'
 import { callApi } from '../../server/api.ts'
 import { useLoadState, type Loaded } from '../../server/load.ts'
 import type { Search } from './search-index.ts'

@@ -1,7 +1,7 @@
 // A group of alerts on /notifications: its receiver, its alerts, its next flush, and the decisions about it.
 import { ChartLine, Send } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { DecisionResponse, DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { DecisionResponse, DecisionsResponse } from '../../../../../protocols/http/decision-responses.ts'
 import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
 import { AlertList, AlertRow, MoreRows, summaryOf, Suppression } from '../../alerts/alert-row.tsx'
 import { fateOf, type SentAlert, type SentGroup } from '../../alerts/alerts-of-alertmanager.ts'

@@ -1,7 +1,7 @@
 // The newest notifications of an Alertmanager, including failed and suppressed ones, each with its reason.
 import { Send } from 'lucide'
 import { useChoices, useParameter } from '../../navigation/address.ts'
-import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { HistoryResponse } from '../../../../../protocols/http/decision-responses.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { DecisionList, wordOf } from '../../alerts/decision-list.tsx'

@@ -1,6 +1,6 @@
 // The texts of a saved Alertmanager configuration, and the problems for which the server has refused them.
 import { useEffect, useRef } from 'preact/hooks'
-import type { SavedRoutesParts } from '../../../../protocols/http/saved-routes.ts'
+import type { SavedRoutesParts } from '../../../../../protocols/http/saved-routes.ts'
 import { Problem } from '../../design/notice.tsx'
 import styles from './routes.module.css'
 

@@ -1,5 +1,5 @@
 // The beginnings and ends of incidents, as entries in the overview's list of changes.
-import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
+import type { ListedIncident } from '../../../../../protocols/http/incidents.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import type { StateKind } from '../../design/state.tsx'
 import { incidentLink, listLink, type Range } from '../../incidents/incident-text.ts'

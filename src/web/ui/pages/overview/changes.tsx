@@ -2,7 +2,7 @@
 // latest first.
 import { RefreshCw } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { IncidentList } from '../../../../protocols/http/incidents.ts'
+import type { IncidentList } from '../../../../../protocols/http/incidents.ts'
 import { State } from '../../design/state.tsx'
 import { incidentsApi, inSeconds, listLink, type Range } from '../../incidents/incident-text.ts'
 import { useNearby } from '../../incidents/nearby-events.ts'

@@ -1,5 +1,5 @@
 // The targets whose scrapes fail, with their errors. While all are up, the summary says so and this shows nothing.
-import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
+import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Long } from '../../design/labels.tsx'
 import { List } from '../../design/list.tsx'
 import { State } from '../../design/state.tsx'

@@ -1,7 +1,7 @@
 // The overview's section with the most important firing alerts, and links to the others.
 import { useMemo } from 'preact/hooks'
-import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
-import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { HistoryResponse } from '../../../../../protocols/http/decision-responses.ts'
+import type { RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { deliveries, lostMessages } from '../../alerts/alerts-of-alertmanager.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { useKnown } from '../../alerts/use-known.ts'

@@ -1,7 +1,7 @@
 // The machines of the overview, from one query over the metrics of node_exporter. A query, unlike the list of targets,
 // also finds machines whose samples arrive by remote write, and the server restricts it to the caller's tenants.
-import type { WireSample } from '../../../../protocols/http/prometheus-responses.ts'
-import { diskFullness } from '../../../../protocols/http/disk-fullness.ts'
+import type { WireSample } from '../../../../../protocols/http/prometheus-responses.ts'
+import { diskFullness } from '../../../../../protocols/http/disk-fullness.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { commonLabels, type LabelSet } from '../../text.ts'

@@ -1,8 +1,8 @@
 // The services of the overview: jobs that count the requests which they serve, with the expressions for their rate,
 // errors and latency.
-import { metricsOf } from '../../../../protocols/http/metric-types.ts'
-import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
-import { countSuffix, durationSuffix, failures, requestRank } from '../../../../protocols/http/request-metrics.ts'
+import { metricsOf } from '../../../../../protocols/http/metric-types.ts'
+import type { WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
+import { countSuffix, durationSuffix, failures, requestRank } from '../../../../../protocols/http/request-metrics.ts'
 import { combined, tag } from './combined-query.ts'
 import { ownJobs } from './own-jobs.ts'
 

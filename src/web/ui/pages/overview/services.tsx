@@ -1,6 +1,6 @@
 // The table of services on the overview. A server without metrics about requests shows nothing.
 import { useMemo, useState } from 'preact/hooks'
-import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { SeriesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import type { SampledRange } from '../../graphs/sampled-range.ts'
 import { Sparkline } from '../../graphs/sparkline.tsx'
 import { WithoutRows } from '../../parts/without-rows.tsx'

@@ -4,7 +4,7 @@ import type {
   SeriesData,
   TargetsOverview,
   WireSeries,
-} from '../../../../protocols/http/prometheus-responses.ts'
+} from '../../../../../protocols/http/prometheus-responses.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { Icon } from '../../design/icon.tsx'
 import { stateIcons, type StateKind } from '../../design/state.tsx'

@@ -1,7 +1,7 @@
 // Current values with sparklines of the time range: their query, and the table in which services and machines show
 // them.
 import type { ComponentChildren } from 'preact'
-import type { SeriesData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import type { SeriesData, WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../../design/button.tsx'
 import { State, type StateKind } from '../../design/state.tsx'
 import { Table } from '../../design/table.tsx'

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { retryAfterMs, callApi, isTransient, messageOf } from '../../server/api.ts'
 import { nowMs, useClockOffset } from '../../server/clock.ts'
 import { columnOf } from '../../graphs/columns.ts'
-import type { QueryData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import type { QueryData, WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 
 export type Asked = Readonly<{
   exprs: readonly string[]

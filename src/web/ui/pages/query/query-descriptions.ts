@@ -1,5 +1,5 @@
 // Says in one sentence what a part of an expression does.
-import type { QueryPart } from '../../../../protocols/http/query-parts.ts'
+import type { QueryPart } from '../../../../../protocols/http/query-parts.ts'
 
 const table = (texts: Readonly<Record<string, string>>): ReadonlyMap<string, string> => new Map(Object.entries(texts))
 

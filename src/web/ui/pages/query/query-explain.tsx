@@ -1,11 +1,11 @@
 // The parts of an expression, with the number of series in each result: the first part without series explains an empty
 // result.
-import type { QueryPart, QueryParts } from '../../../../protocols/http/query-parts.ts'
+import type { QueryPart, QueryParts } from '../../../../../protocols/http/query-parts.ts'
 import { callApi } from '../../server/api.ts'
 import { useApi, useLoadState } from '../../server/load.ts'
 import { State } from '../../design/state.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
-import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import type { WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 import { describePart } from './query-descriptions.ts'
 import { WhereItRuns } from './query-plan.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'

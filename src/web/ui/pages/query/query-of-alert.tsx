@@ -1,7 +1,7 @@
 // Links in notifications lead to an alert's expression, as in Prometheus. This adds the incidents of its rule, which
 // are more useful.
-import type { IncidentList } from '../../../../protocols/http/incidents.ts'
-import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { IncidentList } from '../../../../../protocols/http/incidents.ts'
+import type { RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { escapedRegex } from '../../alerts/matchers.ts'
 import { IncidentRows } from '../../incidents/incident-rows.tsx'
 import { incidentsApi, listLink } from '../../incidents/incident-text.ts'

@@ -1,5 +1,5 @@
 // Where the operations of a query have run, and how much has moved between the shards and the coordinator.
-import type { PlanNode, QueryPlan, Transfer } from '../../../../protocols/http/query-plan.ts'
+import type { PlanNode, QueryPlan, Transfer } from '../../../../../protocols/http/query-plan.ts'
 import { useApi } from '../../server/load.ts'
 import { State } from '../../design/state.tsx'
 import { countText } from '../../text.ts'

@@ -11,7 +11,7 @@ import { largest } from '../../graphs/extremes.ts'
 import { SeriesName } from '../../graphs/series-name.tsx'
 import styles from './query-results.module.css'
 import { valueText } from './query-value.ts'
-import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import type { WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 
 /** Names of series, which are formatted on demand: of ten thousand rows, forty are visible. */
 const names = new WeakMap<WireSeries, string>()

@@ -1,5 +1,5 @@
 // Formats the samples of a series for a cell of the result table.
-import type { WireHistogram, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import type { WireHistogram, WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 
 export function valueText({ value, histogram, values = [], histograms = [] }: WireSeries): string {
   const only = value ?? histogram

@@ -1,5 +1,5 @@
 // Says which selectors of a rule find nothing, and why.
-import type { EmptySelectorData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { EmptySelectorData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Notice } from '../../design/notice.tsx'
 import { diagnosisText } from '../../queries/why-empty.ts'
 

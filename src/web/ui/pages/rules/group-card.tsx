@@ -6,7 +6,7 @@
 import { ChartLine, Ellipsis, FlaskConical, MessageSquareText, Pencil, Sigma } from 'lucide'
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
-import type { AlertingRuleData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { AlertingRuleData, RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { Button, LinkButton } from '../../design/button.tsx'
 import { Labels, Long } from '../../design/labels.tsx'

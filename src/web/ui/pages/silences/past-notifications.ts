@@ -1,6 +1,6 @@
 // Says how much a silence would have suppressed in the last week.
-import type { DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
-import type { NotificationCount } from '../../../../protocols/http/incidents.ts'
+import type { DecisionsResponse } from '../../../../../protocols/http/decision-responses.ts'
+import type { NotificationCount } from '../../../../../protocols/http/incidents.ts'
 import { matcherText, selectorText, type Matcher } from '../../alerts/matchers.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { incidentsApi } from '../../incidents/incident-text.ts'

@@ -1,6 +1,6 @@
 // A silence in the list: its matchers, author, comment and times, and the number of alerts that it silences.
 import { BellOff, CircleStop, Pencil, RotateCw, UserCheck } from 'lucide'
-import { parseAcknowledgementComment } from '../../../../protocols/http/acknowledgements.ts'
+import { parseAcknowledgementComment } from '../../../../../protocols/http/acknowledgements.ts'
 import { matchersText, operatorOf } from '../../alerts/matchers.ts'
 import { Button, LinkButton } from '../../design/button.tsx'
 import { Label, Long } from '../../design/labels.tsx'

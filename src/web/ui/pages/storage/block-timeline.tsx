@@ -1,6 +1,6 @@
 // The blocks on a time line. The height of a bar is its bytes per day, so its area is its size.
 import { useState } from 'preact/hooks'
-import type { BlockPeriod, StorageData } from '../../../../protocols/http/storage-responses.ts'
+import type { BlockPeriod, StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { classes } from '../../design/classes.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { bytesText } from '../../parts/bytes-text.ts'

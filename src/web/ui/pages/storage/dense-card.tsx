@@ -3,9 +3,9 @@ import type {
   ConversionProgress,
   StorageContentsData,
   StorageData,
-} from '../../../../protocols/http/storage-responses.ts'
-import { manualLink } from '../../../../protocols/http/manual.ts'
-import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+} from '../../../../../protocols/http/storage-responses.ts'
+import { manualLink } from '../../../../../protocols/http/manual.ts'
+import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
 import { Notice } from '../../design/notice.tsx'
 import { State } from '../../design/state.tsx'
 import { bytesText } from '../../parts/bytes-text.ts'

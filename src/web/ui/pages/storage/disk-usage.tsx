@@ -1,6 +1,6 @@
 // The top of the page Storage: how long the disk will last, and what takes its space.
-import type { NamedBytes, StorageContentsData, StorageData } from '../../../../protocols/http/storage-responses.ts'
-import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import type { NamedBytes, StorageContentsData, StorageData } from '../../../../../protocols/http/storage-responses.ts'
+import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
 import { classes } from '../../design/classes.ts'
 import { Notice } from '../../design/notice.tsx'
 import { bytesText } from '../../parts/bytes-text.ts'

@@ -1,5 +1,5 @@
 // Says in words how long the disk will last.
-import type { StorageData } from '../../../../protocols/http/storage-responses.ts'
+import type { StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { bytesText } from '../../parts/bytes-text.ts'
 import { timeText } from '../../text.ts'
 

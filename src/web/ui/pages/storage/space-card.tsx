@@ -1,5 +1,5 @@
 // The data directory by the kind of its files, and the disk that it is on.
-import type { SpaceKind, StorageData } from '../../../../protocols/http/storage-responses.ts'
+import type { SpaceKind, StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { bytesText } from '../../parts/bytes-text.ts'
 import styles from './disk-usage.module.css'
 

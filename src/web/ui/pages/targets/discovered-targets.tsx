@@ -1,7 +1,7 @@
 // The discovered targets of a scrape pool, and the steps of their relabeling.
 import { ChevronDown, ChevronRight } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { TargetsData } from '../../../../protocols/http/prometheus-responses.ts'
+import type { TargetsData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../../design/button.tsx'
 import { Labels, Long } from '../../design/labels.tsx'
 import { List } from '../../design/list.tsx'

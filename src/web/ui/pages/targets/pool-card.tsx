@@ -1,6 +1,6 @@
 // A scrape pool with its targets.
 import { ChartLine, Copy, Ellipsis, ExternalLink, Funnel, Radar } from 'lucide'
-import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
+import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { copyText } from '../../browser/copy.ts'
 import { Button } from '../../design/button.tsx'
 import { Labels, Long } from '../../design/labels.tsx'

@@ -1,7 +1,7 @@
 // A foldable list of findings or comparisons in the report of `promhive try`, which compares Promhive with a
 // Prometheus.
 import { useState } from 'preact/hooks'
-import { basisText, subjects, type Comparison, type Remark } from '../../../../protocols/http/trial.ts'
+import { basisText, subjects, type Comparison, type Remark } from '../../../../../protocols/http/trial.ts'
 import { Button } from '../../design/button.tsx'
 import { WebLink } from '../../design/web-link.tsx'
 import { FoldCard } from '../../parts/fold-card.tsx'

@@ -1,6 +1,6 @@
 // Decisions about held alerts, about lost responses, and at the edges of another peer's notification.
 import { expect, it } from 'vitest'
-import { decide, notifiedHashes } from '../../../../src/alerting/notifying/decide.ts'
+import { decide, notifiedHashes } from '../../../../../src/alerting/alertmanager/notifying/decide.ts'
 
 /** `+1` fires, `-1` has ended, and `?1` is held. */
 function snapshotOf(alerts, ms) {

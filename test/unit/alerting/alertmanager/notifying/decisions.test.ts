@@ -1,9 +1,13 @@
 // What a peer remembers of its decisions, and what it tells the others of its slow requests.
 import { describe, expect, it, vi } from 'vitest'
-import { AlertIdentity } from '../../../../src/alerting/alerts/alert.ts'
-import { afterFallback, Decisions, reasonWithoutError } from '../../../../src/alerting/notifying/decisions.ts'
-import { RunningSends } from '../../../../src/alerting/notifying/running-sends.ts'
-import { VirtualClock } from '../../../support/virtual-clock.ts'
+import { AlertIdentity } from '../../../../../src/alerting/alertmanager/alerts/alert.ts'
+import {
+  afterFallback,
+  Decisions,
+  reasonWithoutError,
+} from '../../../../../src/alerting/alertmanager/notifying/decisions.ts'
+import { RunningSends } from '../../../../../src/alerting/alertmanager/notifying/running-sends.ts'
+import { VirtualClock } from '../../../../support/virtual-clock.ts'
 
 describe('decisions', () => {
   const decision = (atMs, more = {}) => ({ kind: 'sent', atMs, lastAtMs: atMs, receiver: '', ...more })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { Ending } from '../../../../src/alerting/notifying/ending.ts'
-import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
+import { Ending } from '../../../../../src/alerting/alertmanager/notifying/ending.ts'
+import { simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
 
 it.each([
   { name: 'take their full time', end: null, endsMs: [100, 200], isCut: false },

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { TimeIntervals } from '../../../../src/alerting/muting/time-intervals.ts'
-import { mutingIntervals } from '../../../../src/alerting/notifying/group-snapshot.ts'
+import { TimeIntervals } from '../../../../../src/alerting/alertmanager/muting/time-intervals.ts'
+import { mutingIntervals } from '../../../../../src/alerting/alertmanager/notifying/group-snapshot.ts'
 
 const hours = (start, end) => [
   {

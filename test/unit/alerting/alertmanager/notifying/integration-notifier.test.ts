@@ -1,6 +1,6 @@
 // The attempts to notify one integration: retries, deadlines, pauses, other peers and lost responses.
 import { describe, expect, it } from 'vitest'
-import { busy, flushRig, refused, twoPeers } from '../../../support/alertmanager/flushes.ts'
+import { busy, flushRig, refused, twoPeers } from '../../../../support/alertmanager/flushes.ts'
 
 const hangs = { afterMs: 1e9 }
 const brief = { routeOptions: { groupIntervalMs: 1_000 } }

@@ -1,13 +1,13 @@
 // The times of entries in the notification log, and what it passes on to peers and to its file.
 import { expect, it } from 'vitest'
-import { NotificationStore } from '../../../../src/alerting/notification-log.ts'
-import { silentLogger } from '../../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../../src/base/metrics.ts'
-import { seededRng } from '../../../../src/base/rng.ts'
-import { promisesOnly, simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
-import { metricOf } from '../../../support/alertmanager/flushes.ts'
-import { hourMs, notification } from '../../../support/alertmanager/shared-state.ts'
+import { NotificationStore } from '../../../../../src/alerting/alertmanager/notification-log.ts'
+import { silentLogger } from '../../../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../../../src/core/base/metrics.ts'
+import { seededRng } from '../../../../../src/core/base/rng.ts'
+import { promisesOnly, simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../../src/core/ports/simulated/disk.ts'
+import { metricOf } from '../../../../support/alertmanager/flushes.ts'
+import { hourMs, notification } from '../../../../support/alertmanager/shared-state.ts'
 
 const startMs = 1e12
 const dayMs = 24 * hourMs

@@ -1,10 +1,10 @@
 // One flush of a group: what it waits for, and what it leaves in the group, the notification log and the records of
 // decisions.
 import { describe, expect, it } from 'vitest'
-import { readMatchers } from '../../../../src/alerting/matching/matchers.ts'
-import { acknowledgementDraft } from '../../../../src/alerting/muting/acknowledgements.ts'
-import { flushRig, refused, twoPeers } from '../../../support/alertmanager/flushes.ts'
-import { notification } from '../../../support/alertmanager/shared-state.ts'
+import { readMatchers } from '../../../../../src/alerting/alertmanager/matching/matchers.ts'
+import { acknowledgementDraft } from '../../../../../src/alerting/alertmanager/muting/acknowledgements.ts'
+import { flushRig, refused, twoPeers } from '../../../../support/alertmanager/flushes.ts'
+import { notification } from '../../../../support/alertmanager/shared-state.ts'
 
 const minutes = (startMinute, endMinute) => [
   { times: [{ startMinute, endMinute }], weekdays: null, daysOfMonth: null, months: null, years: null, location: '' },

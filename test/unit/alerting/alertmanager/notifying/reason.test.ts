@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { logKeepMs, reasonToNotify } from '../../../../src/alerting/notifying/reason.ts'
+import { logKeepMs, reasonToNotify } from '../../../../../src/alerting/alertmanager/notifying/reason.ts'
 
 const minuteMs = 60_000
 

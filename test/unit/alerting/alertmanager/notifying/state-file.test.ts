@@ -1,12 +1,12 @@
 // A state file by itself, through crashes and failures of the disk. Each of its messages is one entry.
 import { describe, expect, it } from 'vitest'
-import { encodeDelimited } from '../../../../protocols/alertmanager/delimited.ts'
-import { StateFile } from '../../../../src/alerting/state-file.ts'
-import { silentLogger } from '../../../../src/base/logger.ts'
-import { seededRng } from '../../../../src/base/rng.ts'
-import { promisesOnly, simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
-import { holdWrites } from '../../../support/failures/held-writes.ts'
+import { encodeDelimited } from '../../../../../protocols/alertmanager/delimited.ts'
+import { StateFile } from '../../../../../src/alerting/alertmanager/state-file.ts'
+import { silentLogger } from '../../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../../src/core/base/rng.ts'
+import { promisesOnly, simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../../src/core/ports/simulated/disk.ts'
+import { holdWrites } from '../../../../support/failures/held-writes.ts'
 
 const path = '/data/state'
 const mebibyte = 1 << 20

@@ -1,7 +1,7 @@
 // Which stored alerts wait for their rule.
 // By default, one was seen at 10 and silenced until 20, its server resumed at 25, and it is 30 now.
 import { expect, it } from 'vitest'
-import { awaitedAlerts } from '../../../../src/alerting/notifying/unconfirmed.ts'
+import { awaitedAlerts } from '../../../../../src/alerting/alertmanager/notifying/unconfirmed.ts'
 
 const posted = { identity: { labels: [] }, endsAt: { ms: 99 } }
 

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { templateData } from '../../../../src/alerting/templates/data.ts'
-import { openTemplates } from '../../../../src/alerting/templates/templates.ts'
-import type { TemplateFile } from '../../../../src/alerting/templates/templates.ts'
-import { fixedZone } from '../../../../src/base/time-zone.ts'
-import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { notification, notifiedAlert } from '../../../support/alertmanager/notification.ts'
+import { templateData } from '../../../../../src/alerting/alertmanager/templates/data.ts'
+import { openTemplates } from '../../../../../src/alerting/alertmanager/templates/templates.ts'
+import type { TemplateFile } from '../../../../../src/alerting/alertmanager/templates/templates.ts'
+import { fixedZone } from '../../../../../src/core/base/time-zone.ts'
+import { simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
+import { notification, notifiedAlert } from '../../../../support/alertmanager/notification.ts'
 
 const startMs = Date.parse('2026-01-02T04:00:00Z')
 
@@ -72,7 +72,7 @@ it.each([
 
 // Results of Go 1.26, with a row for each method of Time, Duration, *Location, Month and Weekday. Null: Go fails too.
 const methods = JSON.parse(
-  readFileSync(new URL('../../../golden/template/time-methods.json', import.meta.url), 'utf8'),
+  readFileSync(new URL('../../../../golden/template/time-methods.json', import.meta.url), 'utf8'),
 ) as {
   variables: string
   rows: [template: string, text: string | null][]

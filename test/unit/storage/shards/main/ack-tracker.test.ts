@@ -1,9 +1,9 @@
 // When an append ends and with which result, given the acks of its shard.
 import { expect, it } from 'vitest'
-import { isClockCheck } from '../../../../protocols/bus/write-batch.ts'
-import { counted } from '../../../../src/storage/shared/counts.ts'
-import { overLimit, unannounced } from '../../../../src/storage/shared/refusals.ts'
-import { scriptedAppender } from '../../../support/storage/scripted-appender.ts'
+import { isClockCheck } from '../../../../../protocols/bus/write-batch.ts'
+import { counted } from '../../../../../src/storage/shards/shared/counts.ts'
+import { overLimit, unannounced } from '../../../../../src/storage/shards/shared/refusals.ts'
+import { scriptedAppender } from '../../../../support/storage/scripted-appender.ts'
 
 it('takes an ack for all earlier records, and its rejections only for its own', async () => {
   const { appender, append, ack, states, results, sent, outstandingBytes } = scriptedAppender({ shards: 2 })

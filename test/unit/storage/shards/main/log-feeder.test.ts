@@ -1,16 +1,16 @@
 // What a worker is sent of its shard's log, also if that log is damaged, lost or replaced, or splits the shard.
 import { describe, expect, it, vi } from 'vitest'
-import { markModulus, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
-import { silentLogger } from '../../../../src/base/logger.ts'
-import { nextTurn } from '../../../../src/ports/node/turn.ts'
-import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { close, newShard, noteApplied } from '../../../../src/storage/main/held-shard.ts'
-import { LogFeeder } from '../../../../src/storage/main/log-feeder.ts'
-import { unappliedBytesMax } from '../../../../src/storage/main/record-backlog.ts'
-import { WorkerOutbox } from '../../../../src/storage/main/worker-outbox.ts'
-import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
-import { hasSettled } from '../../../support/storage/settling.ts'
-import { append, bodyOf, filledLog, segmentPath } from '../../../support/storage/watched-log.ts'
+import { markModulus, WriteBatchBuilder } from '../../../../../protocols/bus/write-batch.ts'
+import { silentLogger } from '../../../../../src/core/base/logger.ts'
+import { nextTurn } from '../../../../../src/core/ports/node/turn.ts'
+import { simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
+import { close, newShard, noteApplied } from '../../../../../src/storage/shards/main/held-shard.ts'
+import { LogFeeder } from '../../../../../src/storage/shards/main/log-feeder.ts'
+import { unappliedBytesMax } from '../../../../../src/storage/shards/main/record-backlog.ts'
+import { WorkerOutbox } from '../../../../../src/storage/shards/main/worker-outbox.ts'
+import { publisherEpochs } from '../../../../../src/storage/shards/shared/publishers.ts'
+import { hasSettled } from '../../../../support/storage/settling.ts'
+import { append, bodyOf, filledLog, segmentPath } from '../../../../support/storage/watched-log.ts'
 
 const yes = () => true
 const no = () => false

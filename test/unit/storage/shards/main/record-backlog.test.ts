@@ -1,7 +1,7 @@
 // How a query gets time in a storage worker that has a backlog of records.
 import { expect, it } from 'vitest'
-import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { RecordBacklog, unappliedBytesMax } from '../../../../src/storage/main/record-backlog.ts'
+import { simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
+import { RecordBacklog, unappliedBytesMax } from '../../../../../src/storage/shards/main/record-backlog.ts'
 
 /** A query has arrived behind records of this size, and a reader wants to send more. */
 function behindRecords(bytes) {

@@ -1,10 +1,10 @@
 // Which records the appender sends to the log and when, and what it does with each outcome.
 import { describe, expect, it } from 'vitest'
-import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
-import { decodeWriteBatch, isClockCheck, modulusOfRecord } from '../../../../protocols/bus/write-batch.ts'
-import { decodeLabels } from '../../../../src/model/label-bytes.ts'
-import { hasSettled } from '../../../support/storage/settling.ts'
-import { scriptedAppender } from '../../../support/storage/scripted-appender.ts'
+import { readAnnouncements } from '../../../../../protocols/bus/announcements.ts'
+import { decodeWriteBatch, isClockCheck, modulusOfRecord } from '../../../../../protocols/bus/write-batch.ts'
+import { decodeLabels } from '../../../../../src/core/model/label-bytes.ts'
+import { hasSettled } from '../../../../support/storage/settling.ts'
+import { scriptedAppender } from '../../../../support/storage/scripted-appender.ts'
 
 const [ambiguous, unavailable, spooled] = ['ambiguous', 'unavailable', 'spooled'].map((kind) => ({
   kind,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { equals } from '../../../../src/model/matcher.ts'
+import { equals } from '../../../../../src/core/model/matcher.ts'
 import {
   deletionsFor,
   distinct,
@@ -7,8 +7,14 @@ import {
   precedes,
   readLedgers,
   reapplying,
-} from '../../../../src/storage/shared/ledger.ts'
-import { recordOnly, repeatOf, requestsOf, resolved, withoutImplied } from '../../../../src/storage/shared/ledger.ts'
+} from '../../../../../src/storage/shards/shared/ledger.ts'
+import {
+  recordOnly,
+  repeatOf,
+  requestsOf,
+  resolved,
+  withoutImplied,
+} from '../../../../../src/storage/shards/shared/ledger.ts'
 
 const matchers = [equals('job', 'a')]
 const request = (id, more = {}) => ({ id, startMs: 10, endMs: 20, ofAllServers: false, ...more })

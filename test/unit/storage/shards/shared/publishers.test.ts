@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { publisherEpochs, replaces, successorOf } from '../../../../src/storage/shared/publishers.ts'
+import { publisherEpochs, replaces, successorOf } from '../../../../../src/storage/shards/shared/publishers.ts'
 
 /** `2:5` is epoch 5 of node 2. */
 const idOf = (text) => text.split(':').reduce((node, epoch) => Number(node) * publisherEpochs + Number(epoch))

@@ -1,15 +1,15 @@
 // When the jobs that write a head to blocks run, wait and are repeated.
 import { expect, it, vi } from 'vitest'
-import { silentLogger } from '../../../../src/base/logger.ts'
-import { staleNaN } from '../../../../src/model/staleness.ts'
-import { BlockMetrics } from '../../../../src/storage/worker/block-metrics.ts'
-import { awaitsCut, HeadCuts } from '../../../../src/storage/worker/head-cuts.ts'
-import { WorkerJobs } from '../../../../src/storage/worker/jobs.ts'
-import { blockNames } from '../../../../src/tsdb/block/directory.ts'
-import { readMeta } from '../../../../src/tsdb/block/meta.ts'
-import { afterPowerCut } from '../../../support/storage/disk-checks.ts'
-import { applyNext, startParts, timesOf, windowMs } from '../../../support/storage/worker-parts.ts'
-import { VirtualClock } from '../../../support/virtual-clock.ts'
+import { silentLogger } from '../../../../../src/core/base/logger.ts'
+import { staleNaN } from '../../../../../src/core/model/staleness.ts'
+import { BlockMetrics } from '../../../../../src/storage/shards/worker/block-metrics.ts'
+import { awaitsCut, HeadCuts } from '../../../../../src/storage/shards/worker/head-cuts.ts'
+import { WorkerJobs } from '../../../../../src/storage/shards/worker/jobs.ts'
+import { blockNames } from '../../../../../src/storage/tsdb/block/directory.ts'
+import { readMeta } from '../../../../../src/storage/tsdb/block/meta.ts'
+import { afterPowerCut } from '../../../../support/storage/disk-checks.ts'
+import { applyNext, startParts, timesOf, windowMs } from '../../../../support/storage/worker-parts.ts'
+import { VirtualClock } from '../../../../support/virtual-clock.ts'
 
 /** A shard whose series `a` has a sample at the start of each of these windows. */
 function start(...windows: number[]) {

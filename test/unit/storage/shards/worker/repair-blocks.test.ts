@@ -1,12 +1,12 @@
 // Extracting a time range from one replica, and installing it in another.
 import { expect, it, vi } from 'vitest'
-import { PromhiveError } from '../../../../src/base/errors.ts'
-import { seededRng } from '../../../../src/base/rng.ts'
-import { finishSteps } from '../../../../src/base/steps.ts'
-import { equals } from '../../../../src/model/matcher.ts'
-import { makeDurableDirectory } from '../../../../src/ports/disk.ts'
-import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
-import { importKey } from '../../../../src/storage/worker/block-owners.ts'
+import { PromhiveError } from '../../../../../src/core/base/errors.ts'
+import { seededRng } from '../../../../../src/core/base/rng.ts'
+import { finishSteps } from '../../../../../src/core/base/steps.ts'
+import { equals } from '../../../../../src/core/model/matcher.ts'
+import { makeDurableDirectory } from '../../../../../src/core/ports/disk.ts'
+import { simulatedDisk } from '../../../../../src/core/ports/simulated/disk.ts'
+import { importKey } from '../../../../../src/storage/shards/worker/block-owners.ts'
 import {
   countSamples,
   extractFromForeign,
@@ -14,13 +14,13 @@ import {
   hintsOfAdded,
   install,
   withBlocks,
-} from '../../../../src/storage/worker/repair/repair-blocks.ts'
-import { blockHints, newCompaction, readMeta, repairHint } from '../../../../src/tsdb/block/meta.ts'
-import { PageCache } from '../../../../src/tsdb/block/pages.ts'
-import { BlockReader } from '../../../../src/tsdb/block/reader.ts'
-import { ulidFrom } from '../../../../src/tsdb/block/ulid.ts'
-import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
-import { writeBlock } from '../../../support/tsdb/blocks.ts'
+} from '../../../../../src/storage/shards/worker/repair/repair-blocks.ts'
+import { blockHints, newCompaction, readMeta, repairHint } from '../../../../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../../../../src/storage/tsdb/block/pages.ts'
+import { BlockReader } from '../../../../../src/storage/tsdb/block/reader.ts'
+import { ulidFrom } from '../../../../../src/storage/tsdb/block/ulid.ts'
+import { afterPowerCut, watchOpenFiles } from '../../../../support/storage/disk-checks.ts'
+import { writeBlock } from '../../../../support/tsdb/blocks.ts'
 
 const always = { startMs: 0, endMs: 999 }
 const requestFor = (span) => ({ shard: 0, modulus: 1, span, directory: '/out' })

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
-import { labelBytes } from '../../../../src/model/label-bytes.ts'
-import { equals } from '../../../../src/model/matcher.ts'
-import { compileMatchers } from '../../../../src/model/matching.ts'
-import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
-import { selectSeries } from '../../../../src/tsdb/head/select.ts'
-import { applyNext, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
+import { hashOfLabelBytes } from '../../../../../protocols/bus/shard-numbers.ts'
+import { labelBytes } from '../../../../../src/core/model/label-bytes.ts'
+import { equals } from '../../../../../src/core/model/matcher.ts'
+import { compileMatchers } from '../../../../../src/core/model/matching.ts'
+import { publisherEpochs } from '../../../../../src/storage/shards/shared/publishers.ts'
+import { selectSeries } from '../../../../../src/storage/tsdb/head/select.ts'
+import { applyNext, startParts, timesOf } from '../../../../support/storage/worker-parts.ts'
 
 const names = 'abcdefghijklmnop'.split('')
 const namesOf = (shard, modulus) =>

@@ -1,10 +1,10 @@
 // When samples and series leave the head of a shard.
 import { expect, it } from 'vitest'
-import { silentLogger } from '../../../../src/base/logger.ts'
-import { finishSteps } from '../../../../src/base/steps.ts'
-import { staleNaN } from '../../../../src/model/staleness.ts'
-import { Shard } from '../../../../src/storage/worker/shard.ts'
-import { applyNext, deletionOf, startParts, timesOf, windowMs } from '../../../support/storage/worker-parts.ts'
+import { silentLogger } from '../../../../../src/core/base/logger.ts'
+import { finishSteps } from '../../../../../src/core/base/steps.ts'
+import { staleNaN } from '../../../../../src/core/model/staleness.ts'
+import { Shard } from '../../../../../src/storage/shards/worker/shard.ts'
+import { applyNext, deletionOf, startParts, timesOf, windowMs } from '../../../../support/storage/worker-parts.ts'
 
 it.each([
   { name: 'not near at first', spanMs: 170_000, isNear: false, isDue: false },

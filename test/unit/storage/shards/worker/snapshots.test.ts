@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { shardDirectory } from '../../../../src/storage/shared/shard-files.ts'
-import { afterCrashes, crashesDuring, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
-import { applyNext, deletionOf, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
+import { shardDirectory } from '../../../../../src/storage/shards/shared/shard-files.ts'
+import { afterCrashes, crashesDuring, watchOpenFiles } from '../../../../support/storage/disk-checks.ts'
+import { applyNext, deletionOf, startParts, timesOf } from '../../../../support/storage/worker-parts.ts'
 
 const directory = shardDirectory('/data', 0)
 const range = (from, count) => Array.from({ length: count }, (_, i) => from + i)

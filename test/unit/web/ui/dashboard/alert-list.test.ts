@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { dashboardOf } from '../../../../src/dashboards/dashboard.ts'
-import { ruleOf, selectAlerts } from '../../../../src/ui/dashboard/panels/alert-filter.ts'
+import { dashboardOf } from '../../../../../src/web/dashboards/dashboard.ts'
+import { ruleOf, selectAlerts } from '../../../../../src/web/ui/dashboard/panels/alert-filter.ts'
 
 const alerts = [
   { labels: { alertname: 'Slow', job: 'web' }, state: 'pending', activeAt: '2026-01-01T00:00:00Z' },

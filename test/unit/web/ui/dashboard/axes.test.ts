@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { scalesOfLines } from '../../../../src/ui/dashboard/panels/lines.ts'
+import { scalesOfLines } from '../../../../../src/web/ui/dashboard/panels/lines.ts'
 
 it.each([
   { name: 'a filled line', display: { fillOpacity: 10 }, startsAtZero: false },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { cellsOf, fontSizeOf, nameWithin } from '../../../../src/ui/dashboard/panels/cells.ts'
+import { cellsOf, fontSizeOf, nameWithin } from '../../../../../src/web/ui/dashboard/panels/cells.ts'
 
 it.each([
   {

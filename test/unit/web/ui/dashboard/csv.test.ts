@@ -1,7 +1,7 @@
 // The data of panels as CSV.
 import { expect, it } from 'vitest'
-import { csvOf } from '../../../../src/ui/dashboard/csv.ts'
-import { itemsOf } from '../../../../src/ui/dashboard/fields.ts'
+import { csvOf } from '../../../../../src/web/ui/dashboard/csv.ts'
+import { itemsOf } from '../../../../../src/web/ui/dashboard/fields.ts'
 
 const field = (name, kind, values, legend = '') => ({ name, kind, values, labels: {}, legend })
 const series = (legend, times, values) => ({

@@ -1,11 +1,11 @@
 // What a value looks like: overrides, thresholds, mappings, colours that can be read.
 import { expect, it } from 'vitest'
-import { contrast, grounds, palettes, readColor, visible } from '../../../../src/ui/dashboard/colors.ts'
-import { itemsOf, rangeOf, shownValue, singlesOf } from '../../../../src/ui/dashboard/fields.ts'
-import { joined, legendOf } from '../../../../src/ui/dashboard/frames.ts'
-import { heatOf } from '../../../../src/ui/dashboard/panels/heat-rows.ts'
-import { linesOf } from '../../../../src/ui/dashboard/panels/lines.ts'
-import { isQuick } from '../../../../src/ui/dashboard/patterns/patterns.ts'
+import { contrast, grounds, palettes, readColor, visible } from '../../../../../src/web/ui/dashboard/colors.ts'
+import { itemsOf, rangeOf, shownValue, singlesOf } from '../../../../../src/web/ui/dashboard/fields.ts'
+import { joined, legendOf } from '../../../../../src/web/ui/dashboard/frames.ts'
+import { heatOf } from '../../../../../src/web/ui/dashboard/panels/heat-rows.ts'
+import { linesOf } from '../../../../../src/web/ui/dashboard/panels/lines.ts'
+import { isQuick } from '../../../../../src/web/ui/dashboard/patterns/patterns.ts'
 
 const frame = (legend, values, ref = 'A') => ({
   ref,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { limits } from '../../../../src/base/limits.ts'
-import { fileText } from '../../../../src/ui/dashboard/editing/file-text.ts'
+import { limits } from '../../../../../src/core/base/limits.ts'
+import { fileText } from '../../../../../src/web/ui/dashboard/editing/file-text.ts'
 
 const read = (content) => fileText(new File([content], 'a.json'))
 

@@ -1,12 +1,17 @@
 // Filters that somebody adds: a matcher in every selector, and nowhere else.
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { allFeatures, parseExpr } from '../../../../src/promql/parse/parse.ts'
-import { selectorsOf } from '../../../../src/promql/parse/edit.ts'
-import { printExpr } from '../../../../src/promql/print.ts'
-import { marksOf } from '../../../../src/ui/dashboard/annotations.ts'
-import { matchersOf, printFilter, readFilter, withMatchers } from '../../../../src/ui/dashboard/variables/filters.ts'
-import { promqlTree } from '../../../support/promql/trees.ts'
+import { allFeatures, parseExpr } from '../../../../../src/promql/parse/parse.ts'
+import { selectorsOf } from '../../../../../src/promql/parse/edit.ts'
+import { printExpr } from '../../../../../src/promql/print.ts'
+import { marksOf } from '../../../../../src/web/ui/dashboard/annotations.ts'
+import {
+  matchersOf,
+  printFilter,
+  readFilter,
+  withMatchers,
+} from '../../../../../src/web/ui/dashboard/variables/filters.ts'
+import { promqlTree } from '../../../../support/promql/trees.ts'
 
 it.each([
   ['up', 'up{a="b"}'],

@@ -1,8 +1,8 @@
 // Native histograms in the results of a panel's queries.
 import { expect, it } from 'vitest'
-import { framesOf } from '../../../../src/ui/dashboard/frames.ts'
-import { heatOf } from '../../../../src/ui/dashboard/panels/heat-rows.ts'
-import { preparedFrames } from '../../../../src/ui/dashboard/panels/prepare.ts'
+import { framesOf } from '../../../../../src/web/ui/dashboard/frames.ts'
+import { heatOf } from '../../../../../src/web/ui/dashboard/panels/heat-rows.ts'
+import { preparedFrames } from '../../../../../src/web/ui/dashboard/panels/prepare.ts'
 
 const histogram = [120, { count: '3', sum: '9', buckets: [[0, '2', '4', '3']] }]
 const native = { metric: { job: 'new' }, histograms: [histogram] }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { htmlOf } from '../../../../src/ui/dashboard/markdown.ts'
+import { htmlOf } from '../../../../../src/web/ui/dashboard/markdown.ts'
 
 it('a text without an end is read at once', () => {
   const startMs = performance.now()

@@ -1,6 +1,6 @@
 // Markdown of text panels, as the HTML that is taken apart afterwards.
 import { expect, it } from 'vitest'
-import { htmlOf } from '../../../../src/ui/dashboard/markdown.ts'
+import { htmlOf } from '../../../../../src/web/ui/dashboard/markdown.ts'
 
 it.each([
   ['[a](https://b.c/d_(e) "title") f', '<a href="https://b.c/d_(e)">a</a> f'],

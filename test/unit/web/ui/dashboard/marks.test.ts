@@ -1,7 +1,7 @@
 // The restarts, new versions and alerts that graphs mark.
 import { expect, it } from 'vitest'
-import { alertMarks, targetMarks } from '../../../../src/ui/dashboard/find-marks.ts'
-import { marksFor } from '../../../../src/ui/dashboard/page-marks.ts'
+import { alertMarks, targetMarks } from '../../../../../src/web/ui/dashboard/find-marks.ts'
+import { marksFor } from '../../../../../src/web/ui/dashboard/page-marks.ts'
 
 /** A step every 100 s from 100 s; `_` stands for no value. */
 const series = (values, labels = {}) => ({

@@ -1,11 +1,16 @@
 // The expressions, titles and units of the dashboard editor's query builder.
 import { expect, it } from 'vitest'
-import { metricsOf } from '../../../../protocols/http/metric-types.ts'
-import { edited } from '../../../../src/dashboards/editing/edits.ts'
-import { readMatchers } from '../../../../src/ui/alerts/matchers.ts'
-import { editsFor, editsForType, titleOf, unitFor } from '../../../../src/ui/dashboard/editing/builder/defaults.ts'
-import { consistent, promqlOf, recipeOf } from '../../../../src/ui/dashboard/editing/builder/recipe.ts'
-import { edit, opened } from '../../../support/dashboards/edits.ts'
+import { metricsOf } from '../../../../../protocols/http/metric-types.ts'
+import { edited } from '../../../../../src/web/dashboards/editing/edits.ts'
+import { readMatchers } from '../../../../../src/web/ui/alerts/matchers.ts'
+import {
+  editsFor,
+  editsForType,
+  titleOf,
+  unitFor,
+} from '../../../../../src/web/ui/dashboard/editing/builder/defaults.ts'
+import { consistent, promqlOf, recipeOf } from '../../../../../src/web/ui/dashboard/editing/builder/recipe.ts'
+import { edit, opened } from '../../../../support/dashboards/edits.ts'
 
 const names = [
   'http_requests_total',

@@ -2,7 +2,7 @@
 import { h, render } from 'preact'
 import { act } from 'preact/test-utils'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { usePanelAnswer } from '../../../../src/ui/dashboard/panels/data.ts'
+import { usePanelAnswer } from '../../../../../src/web/ui/dashboard/panels/data.ts'
 
 /** @param expr differs between tests, because responses are cached. */
 function open(expr: string) {

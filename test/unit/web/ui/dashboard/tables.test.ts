@@ -1,8 +1,8 @@
 // Transformations, as tables in and tables out.
 import { expect, it } from 'vitest'
-import { supportedTransformations } from '../../../../src/dashboards/remarks/transformations.ts'
-import { nameOf, withPadding } from '../../../../src/ui/dashboard/frames.ts'
-import { transformations, transformed } from '../../../../src/ui/dashboard/transformations/tables.ts'
+import { supportedTransformations } from '../../../../../src/web/dashboards/remarks/transformations.ts'
+import { nameOf, withPadding } from '../../../../../src/web/ui/dashboard/frames.ts'
+import { transformations, transformed } from '../../../../../src/web/ui/dashboard/transformations/tables.ts'
 
 /** Columns by name; those of numbers are numbers, `Time` is time. */
 const frame = (columns, ref = 'A') => ({

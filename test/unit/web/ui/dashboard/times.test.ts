@@ -1,8 +1,8 @@
 // Times and steps of a dashboard.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { stepsOf } from '../../../../src/ui/dashboard/steps.ts'
-import { durationMs, durationOf, timeOf } from '../../../../src/ui/time/times.ts'
-import { timeOfPanel } from '../../../../src/ui/dashboard/queries.ts'
+import { stepsOf } from '../../../../../src/web/ui/dashboard/steps.ts'
+import { durationMs, durationOf, timeOf } from '../../../../../src/web/ui/time/times.ts'
+import { timeOfPanel } from '../../../../../src/web/ui/dashboard/queries.ts'
 
 const now = Date.UTC(2026, 11, 24, 8, 30, 15)
 

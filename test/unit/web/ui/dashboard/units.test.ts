@@ -1,6 +1,6 @@
 // Numbers with their units, as panels write them.
 import { expect, it } from 'vitest'
-import { withUnit } from '../../../../src/ui/dashboard/units.ts'
+import { withUnit } from '../../../../../src/web/ui/dashboard/units.ts'
 
 it.each([
   { value: 0, unit: 'short', decimals: undefined, text: '0' },

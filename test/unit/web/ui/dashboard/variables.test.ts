@@ -1,13 +1,13 @@
 // Which value a variable has, and how it is written where it stands.
 import { describe, expect, it } from 'vitest'
-import { optionsOf, optionsRequestOf, valuesForLabels } from '../../../../src/ui/dashboard/variables/options.ts'
+import { optionsOf, optionsRequestOf, valuesForLabels } from '../../../../../src/web/ui/dashboard/variables/options.ts'
 import {
   chosenOf,
   inExpression,
   inOrder,
   inPattern,
   readable,
-} from '../../../../src/ui/dashboard/variables/variables.ts'
+} from '../../../../../src/web/ui/dashboard/variables/variables.ts'
 
 const variable = (more = {}) => ({
   name: 'x',

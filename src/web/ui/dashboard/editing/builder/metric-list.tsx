@@ -2,7 +2,7 @@
 // typed.
 import { ChevronLeft } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import { metricsOf, type Metadata, type Metric } from '../../../../../protocols/http/metric-types.ts'
+import { metricsOf, type Metadata, type Metric } from '../../../../../../protocols/http/metric-types.ts'
 import { Filter } from '../../../design/choices.tsx'
 import { MenuItem, MenuItems } from '../../../design/menu.tsx'
 import { useApi } from '../../../server/load.ts'

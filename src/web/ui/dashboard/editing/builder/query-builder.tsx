@@ -1,7 +1,7 @@
 // Builds a query from lists: a metric, a calculation that fits its type, filters and groups.
 import { ChevronDown, Plus, X } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { Metric } from '../../../../../protocols/http/metric-types.ts'
+import type { Metric } from '../../../../../../protocols/http/metric-types.ts'
 import { matcherText, type Matcher } from '../../../alerts/matchers.ts'
 import { Button, Joined } from '../../../design/button.tsx'
 import { Choice } from '../../../design/choices.tsx'

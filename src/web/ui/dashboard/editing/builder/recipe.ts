@@ -1,6 +1,6 @@
 // The choices of the query builder, and the PromQL for them. Only the expression is saved: the choices are read from it
 // again.
-import type { Metric } from '../../../../../protocols/http/metric-types.ts'
+import type { Metric } from '../../../../../../protocols/http/metric-types.ts'
 import { matchersText, readMatchers, type Matcher } from '../../../alerts/matchers.ts'
 
 export const calculationNames = {
