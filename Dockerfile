@@ -10,6 +10,7 @@ COPY protocols protocols
 COPY cluster cluster
 COPY actors actors
 COPY src src
+COPY scripts/build scripts/build
 # The manual, and the files that it links to
 COPY *.md ./
 COPY docs docs

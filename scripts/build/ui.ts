@@ -45,7 +45,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     writeFileSync(join(assets, `${name}.gz`), gzipSync(readFileSync(join(assets, name)), { level: 9 }))
   const main = output.find((chunk) => chunk.type === 'chunk' && chunk.isEntry)!.fileName
   // Addresses are relative. So pages work behind any prefix or proxy, as long as they are one level below the root
-  for (const name of icons) copyFileSync(join(sources, 'ui/icons', name), join(target, name))
+  for (const name of icons) copyFileSync(join(sources, 'web/ui/icons', name), join(target, name))
   writeManual(join(sources, '..'), join(target, 'manual'))
   const page = (serves: string): string =>
     `<!doctype html><html lang="en" data-serves="${serves}"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Promhive</title><link rel="icon" href="favicon.svg"><link rel="preload" href="assets/${font}" as="font" crossorigin><link rel="stylesheet" href="assets/${styleName}"><script type="module" src="assets/${main}"></script></head><body></body></html>\n`

@@ -35,7 +35,7 @@ package_release() {
   if compgen -G "$base/srv/$1/*.deb" >/dev/null; then return; fi
   git archive --prefix="$1/" "$2" | tar -x -C "$work"
   ln -s "$PWD/node_modules" "$work/$1"
-  node "$work/$1/scripts/package/main.ts" --quick --output="$work/$1/packages" "${@:3}"
+  (cd "$work/$1" && npm run -s package -- --quick --output="$work/$1/packages" "${@:3}")
   mv -T "$work/$1/packages" "$base/srv/$1"
 }
 

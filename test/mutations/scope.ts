@@ -4,14 +4,14 @@ import { sourceFiles } from '../tidy/source.ts'
 
 const syncs = /\.(sync\(\)|(syncNow|syncDirectory|syncNames|writeSynced)\()|\breplaceFileAsync\(/
 /** Only a power cut shows whether a real disk has synced, and the simulated ones are tools of the tests. */
-const disks = /^(test|src\/simulation|src\/ports\/(node|simulated))\//
+const disks = /^(test|src\/simulation|src\/core\/ports\/(node|simulated))\//
 
 const syncingFiles = sourceFiles().flatMap(({ path, text }) => (syncs.test(text) && !disks.test(path) ? [path] : []))
 
 /** From the rule to the call of a receiver, as in "One alert's journey" of ARCHITECTURE.md. */
 const alertFolders = [
   'actors/{rule-group,notifier,alertmanager,route}',
-  'src/{rules,notifier,alerting}',
+  'src/alerting/{rules,notifier,alertmanager}',
   'src/alerting/alertmanager/{alerts,routing,muting,notifying}',
   'cluster/shared-state',
 ]

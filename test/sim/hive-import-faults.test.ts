@@ -1,6 +1,6 @@
 // Imports of blocks that belong to another Promhive's shards, and imports while nodes are down or late.
 import { expect, it, onTestFinished } from 'vitest'
-import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../src/core/ports/files-below.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { makeDurableDirectory, replaceFile } from '../../src/core/ports/disk.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'

@@ -1,7 +1,7 @@
 // Imports under a retention by size: what fits begins at once, and what does not fit waits before anything is deleted.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { MeasuredSizes } from '../../src/replication/repair/measured-sizes.ts'
-import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../src/core/ports/files-below.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { finishSteps } from '../../src/core/base/steps.ts'
 import { directoryOf, makeDurableDirectory, replaceFile } from '../../src/core/ports/disk.ts'

@@ -7,7 +7,7 @@ import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { every } from '../../src/core/ports/clock.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
-import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../src/core/ports/files-below.ts'
 
 const complete = { missing: 0, wrong: 0, warnings: [] }
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))

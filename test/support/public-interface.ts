@@ -32,7 +32,9 @@ function metricsInSources(root) {
   )
   return files
     .filter(
-      (file) => file.endsWith('.ts') && !/^src\/(ui|config|dashboards|server\/simulation|cli\/(?!serve))/.test(file),
+      (file) =>
+        file.endsWith('.ts') &&
+        !/^src\/(web\/(ui|dashboards)|config\/(?!saved|operator)|server\/simulation|cli\/(?!serve))/.test(file),
     )
     .flatMap((file) => [
       ...readFileSync(join(root, file), 'utf8').matchAll(

@@ -5,7 +5,8 @@ import { sourceFiles } from './source.ts'
 /** The programs that keep running. A tool ends after its first failure. */
 const servers = sourceFiles().filter(
   ({ path }) =>
-    /^(actors|cluster|src)\//.test(path) && !/^src\/(ui|cli\/(?!serve|alertmanager|pushgateway))|\/simulat/.test(path),
+    /^(actors|cluster|src)\//.test(path) &&
+    !/^src\/(web\/ui|cli\/(?!serve|alertmanager|pushgateway))|\/simulat/.test(path),
 )
 
 /** Promises that outlive a call, although they may be rejected. */

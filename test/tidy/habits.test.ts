@@ -2,7 +2,8 @@ import { posix } from 'node:path'
 import { expect, it } from 'vitest'
 import { sourceFiles } from './source.ts'
 
-const adapters = /^(src\/(ports|config)\/node|src\/(access|cli|library|server|ui)|cluster\/nats|test)\//
+const adapters = /^(src\/(core\/ports|config)\/node|src\/web\/(login|ui)|cluster\/nats)\//
+const programs = /^(src\/(cli|library)\/|src\/server\/(?!saved-rules\/|tracing\/|rule-store\.ts)|scripts\/|test\/)/
 
 /** Code without comments and string contents: good enough to look for names. */
 function code(text: string): string {
@@ -13,7 +14,7 @@ function code(text: string): string {
 }
 
 it('clock, randomness, timers, network, files and environment stay in adapters', () => {
-  const files = sourceFiles().filter(({ path }) => !adapters.test(path) && path.includes('/'))
+  const files = sourceFiles().filter(({ path }) => !adapters.test(path) && !programs.test(path) && path.includes('/'))
   expect(files.length).toBeGreaterThan(150)
   const banned =
     /\bDate\.now\b|\bnew Date\(\)|\bMath\.random\b|\bset(?:Timeout|Interval|Immediate)\s*\(|\bfetch\s*\(|\bprocess\.|\bperformance\.now\b/
@@ -26,7 +27,7 @@ it('clock, randomness, timers, network, files and environment stay in adapters',
   })
   expect(broken.map(({ path }) => path)).toEqual([])
   // the HTTP edge is made of Node's servers; it has no business with files, processes and timers
-  const edge = /^src\/api\//
+  const edge = /^src\/web\/api\//
   const served = /from 'node:(?:http|http2|https|net|tls|zlib|crypto|stream\/promises)'/g
   const modules = files
     .map(({ path, text }) => ({ path, text: edge.test(path) ? text.replace(served, '') : text }))
@@ -37,7 +38,7 @@ it('clock, randomness, timers, network, files and environment stay in adapters',
 it('a start does not load cryptography, which takes ten milliseconds: the bundler reads all properties of a module that is imported as a whole', () => {
   const broken = sourceFiles().filter(
     ({ path, text }) =>
-      !/^(test|src\/(library|cli|ui))\//.test(path) &&
+      !/^(test|scripts|src\/(library|cli|web\/ui))\//.test(path) &&
       /^import (\* as )?\w+ from 'node:(crypto|https|tls)'/m.test(text),
   )
   expect(broken.map(({ path }) => path)).toEqual([])

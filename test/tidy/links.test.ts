@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 import { bundledLicences } from '../../scripts/build/licences.ts'
 import { root, sourceFiles } from './source.ts'
 
-const pages = globSync(['*.md', '{docs,src,test}/**/*.md'], { cwd: root })
+const pages = globSync(['*.md', '{actors,cluster,docs,protocols,scripts,src,test}/**/*.md'], { cwd: root })
 
 /** Headings as GitHub makes anchors of them. */
 function anchors(path: string): string[] {
@@ -30,7 +30,8 @@ it('links lead somewhere, also in the packages', () => {
       const [path, anchor] = target!.split('#')
       const to = path === '' ? from : join(dirname(from), path!)
       if (!existsSync(to)) broken.push(`${page}: ${target}`)
-      else if (!isPackaged(relative(root, to))) broken.push(`${page}: ${target} is not among the files in package.json`)
+      else if (isPackaged(page) && !isPackaged(relative(root, to)))
+        broken.push(`${page}: ${target} is not among the files in package.json`)
       else if (anchor !== undefined && !anchors(to).includes(anchor))
         broken.push(`${page}: no heading ${relative(root, to)}#${anchor}`)
     }
@@ -44,7 +45,7 @@ it('paths of the code in the pages exist', () => {
     .map((page) => readFileSync(join(root, page), 'utf8'))
     .join('\n')
   const named = Array.from(
-    text.matchAll(/`((?:src|actors|cluster|protocols|test|docs|examples)\/[\w./-]*)`/g),
+    text.matchAll(/`((?:src|actors|cluster|protocols|scripts|test|docs|examples)\/[\w./-]*)`/g),
     ([, path]) => path!,
   )
   expect(named.length).toBeGreaterThan(30)
@@ -59,7 +60,7 @@ it('the dependencies in package.json are the packages that the program imports, 
   const rows = Array.from(section.matchAll(/^\| (`[^|]+`) \|/gm), ([, names]) =>
     names!.replaceAll('`', '').split(', '),
   ).flat()
-  const program = sourceFiles().filter(({ path }) => /^(src|actors|cluster|protocols)\/(?!cli\/build\/)/.test(path))
+  const program = sourceFiles().filter(({ path }) => /^(src|actors|cluster|protocols)\//.test(path))
   const imported = program.flatMap(({ text }) =>
     Array.from(
       text.matchAll(/^(?:import|export|\}) .*?from '((?:@[\w-]+\/)?[a-z][\w-]*)(?:\/[^']*)?'/gm),

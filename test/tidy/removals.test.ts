@@ -12,7 +12,7 @@ it('no other code removes objects from a bucket', () => {
   const users = source.filter(
     ({ path, text }) =>
       !path.startsWith('src/storage/bucket/clients/') &&
-      (/^src\/(history|cli\/tool\/bucket)/.test(path) || /buckets\/\S+\.ts'/.test(text)),
+      (/^src\/(storage\/bucket|cli\/tool\/bucket)/.test(path) || /bucket\/clients\/\S+\.ts'/.test(text)),
   )
   expect(users.length).toBeGreaterThan(50)
   // marks.ts takes back marks, and patches.ts is an adapter

@@ -8,7 +8,7 @@ export const root = join(import.meta.dirname, '../..')
 export function sourceFiles(): { path: string; text: string }[] {
   const listed = execFileSync(
     'git',
-    ['ls-files', '--cached', '--others', '--exclude-standard', '*.ts', '*.tsx', 'src/**/*.js'],
+    ['ls-files', '--cached', '--others', '--exclude-standard', '*.ts', '*.tsx', 'src/**/*.js', 'scripts/**/*.js'],
     {
       cwd: root,
       encoding: 'utf8',

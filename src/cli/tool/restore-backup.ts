@@ -3,7 +3,7 @@
 // ones cannot reach the backup.
 import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../core/ports/files-below.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
 import { decodeSilence, encodeSilence } from '../../../protocols/alertmanager/silence.ts'

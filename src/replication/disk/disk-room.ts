@@ -12,7 +12,7 @@ import { diskSpaceOf, type Membership } from '../../../actors/membership/members
 import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/timers.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
-import { filesBelow } from '../replicas/replica-fetcher.ts'
+import { filesBelow } from '../../core/ports/files-below.ts'
 import type { BlockImports } from '../repair/block-imports.ts'
 import type { DiskReport } from '../../../protocols/bus/heartbeat.ts'
 

@@ -10,6 +10,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { checkRoom } from '../../core/ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
+import { filesBelow } from '../../core/ports/files-below.ts'
 import { isDamaged } from '../../storage/tsdb/block/directory.ts'
 import type { CopiedFile, FileTransfer } from '../../../protocols/bus/peer-message.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shards/shared/shard-files.ts'
@@ -291,11 +292,4 @@ export function transferredFiles(disk: Disk, directory: string, folder = directo
     name: path.slice(directory.length + 1),
     bytes: disk.stat(path).sizeBytes,
   }))
-}
-
-export function filesBelow(disk: Disk, directory: string): string[] {
-  return disk.list(directory).flatMap((name) => {
-    const path = `${directory}/${name}`
-    return disk.stat(path).isDirectory ? filesBelow(disk, path) : [path]
-  })
 }

@@ -1,6 +1,6 @@
 // Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents,
 // pushed groups and saved documents. The files get the paths that they have in a data directory by default.
-import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../core/ports/files-below.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { entryFiles, incidentsFile, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
 import type { Steps } from '../../core/base/steps.ts'

@@ -1,6 +1,6 @@
 // Keeps this node's part of a backup while a client downloads it. The part is a snapshot, whose hard links would occupy
 // disk space after retention has removed the blocks, so it is also removed if the client disappears.
-import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../core/ports/files-below.ts'
 import type { BackupFile } from '../../../protocols/http/backup-responses.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { quote } from '../../core/model/labels.ts'

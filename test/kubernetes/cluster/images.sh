@@ -39,7 +39,7 @@ for argument; do
   tag=${argument%%=*} checkout=${argument#*=}
   layer=$work/$tag
   mkdir -p "$layer"/{promhive,data,usr/bin,etc/ssl/certs}
-  (cd "$checkout" && cp -r --parents package.json dist image examples src/cli/*.js src/cli/build-inputs.js src/core/ports/node/*.js "$layer/promhive")
+  (cd "$checkout" && cp -r --parents package.json dist image examples $(find src -name '*.js') "$layer/promhive")
   chown -R 1000:1000 "$layer"/{promhive,data}
   node -p 'tls.rootCertificates.join(os.EOL)' >"$layer/etc/ssl/certs/ca-certificates.crt"
   for name in promhive promtool amtool wget; do ln -s /promhive/image/launcher.sh "$layer/usr/bin/$name"; done

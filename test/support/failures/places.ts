@@ -4,7 +4,7 @@ import { seededRng } from '../../../src/core/base/rng.ts'
 
 /** Code that only passes a request on. The place is its caller. */
 const passesOn =
-  /^(test\/|src\/ports\/(simulated\/|(node\/)?disk\.ts|node\/exists\.ts|state-file|foreign-files|read-only-disk)|src\/base\/file-errors|src\/server\/simulation\/machine)/
+  /^(test\/|src\/core\/ports\/(simulated\/|(node\/)?disk\.ts|node\/exists\.ts|state-file|foreign-files|read-only-disk)|src\/core\/base\/file-errors|src\/server\/simulation\/machine)/
 
 /**
  * The index of the frame that names the place; -1 if there is none.

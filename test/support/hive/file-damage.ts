@@ -1,5 +1,5 @@
 // What bad sectors and careless people do to the files of a replica.
-import { filesBelow } from '../../../src/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../../src/core/ports/files-below.ts'
 import { isBlockOf, shardDirectory } from '../../../src/storage/shards/shared/shard-files.ts'
 import type { Rng } from '../../../src/core/base/rng.ts'
 import type { SimulatedDisk } from '../../../src/core/ports/simulated/disk.ts'

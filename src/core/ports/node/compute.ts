@@ -73,7 +73,7 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   const beside = (name: string): URL => new URL(name, import.meta.url)
   // Built programs are in dist/cli/‹program›/, and start threads with files of their own
   const program = beside(isBuilt ? './thread.cjs' : './thread.ts').href
-  const first = beside(isBuilt ? './worker-thread.js' : './worker-thread.js')
+  const first = beside(isBuilt ? '../../../src/core/ports/node/worker-thread.js' : './worker-thread.js')
   const started = [...(options.threads ?? [])]
   const threads = new Set<Thread>()
   let orders = 0
