@@ -22,6 +22,7 @@ const end = Math.floor(Date.now() / 1000)
 const built = join(root, 'dist/ui')
 beforeAll(buildUiIfStale)
 
+// In all, the overview fetches about 70 KB, a dashboard 110 KB, and Query with a graph 230 KB. Fonts add 53 KB
 it('loads any page with less than 60 KB, and the editor with less than 170 KB', () => {
   const assets = new Map(
     readdirSync(join(built, 'assets')).map((name) => [name, readFileSync(join(built, 'assets', name))] as const),

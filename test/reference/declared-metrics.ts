@@ -20,7 +20,7 @@ const importedNames = new Map([['vanishedMetricsName', vanishedMetricsName]])
 export function metricSources(): ReturnType<typeof sourceFiles> {
   const signs = ['promhive_', 'nodejs_', ...importedNames.keys()]
   return sourceFiles()
-    .filter(({ path }) => /^(actors|cluster|src)\/(?!(ui|cli|library|dashboards|simulation)\/)/.test(path))
+    .filter(({ path }) => /^(actors|cluster|src)\/(?!(web\/ui|web\/dashboards|cli|library|simulation)\/)/.test(path))
     .filter(({ text }) => signs.some((sign) => text.includes(sign)))
     .sort((a, b) => (a.path < b.path ? -1 : 1))
 }

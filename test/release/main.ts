@@ -1,5 +1,5 @@
 // `npm run release:check`: runs steps on a clean clone of HEAD, and prints the results of all steps. See
-// CONTRIBUTING.md. Each invocation has its own clone, and each run its own files, so several invocations can work at
+// README.md. Each invocation has its own clone, and each run its own files, so several invocations can work at
 // the same time.
 import { execFileSync, spawnSync } from 'node:child_process'
 import {

@@ -52,6 +52,18 @@ it('paths of the code in the pages exist', () => {
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 
+it('paths in the README of a folder exist, in that folder or from the root', () => {
+  const readmes = pages.filter((page) => /^(src\/\w+|actors|cluster|protocols|scripts)\/README\.md$/.test(page))
+  expect(readmes.length).toBeGreaterThan(15)
+
+  const missing = readmes.flatMap((page) =>
+    Array.from(readFileSync(join(root, page), 'utf8').matchAll(/`([\w./-]+(?:\/|\.[jt]sx?))`/g), ([, path]) => path)
+      .filter((path) => ![dirname(page), '.'].some((folder) => existsSync(join(root, folder, path))))
+      .map((path) => `${page}: ${path}`),
+  )
+  expect(missing).toEqual([])
+})
+
 it('the dependencies in package.json are the packages that the program imports, and each has its line in ARCHITECTURE.md', () => {
   const { inlinedDependencies: dependencies, ...manifest } = JSON.parse(
     readFileSync(join(root, 'package.json'), 'utf8'),

@@ -1,0 +1,21 @@
+# What each part may import besides itself. The longest matching path counts; test/tidy/imports.test.ts checks it.
+.:
+  [
+    src/core,
+    protocols,
+    src/promql,
+    src/ingest/discovery,
+    src/ingest/relabel,
+    src/ingest/scrape,
+    src/alerting,
+    src/config,
+    cluster/ports.ts,
+    cluster/messaging.ts,
+    cluster/placement,
+    cluster/generations/ports.ts,
+    cluster/gossip,
+    cluster/shared-state,
+    src/storage/tsdb,
+    src/storage/shards,
+    src/storage/query,
+  ]

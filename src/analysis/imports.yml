@@ -1,0 +1,30 @@
+# What each part may import besides itself. The longest matching path counts; test/tidy/imports.test.ts checks it.
+incidents: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting, cluster/shared-state]
+backtest:
+  [
+    src/core,
+    protocols,
+    src/promql,
+    src/ingest/relabel,
+    src/alerting,
+    src/config,
+    cluster/ports.ts,
+    cluster/messaging.ts,
+    src/storage/tsdb,
+    actors,
+  ]
+trial:
+  [
+    src/core,
+    protocols,
+    src/promql,
+    src/ingest/relabel,
+    src/alerting/rules,
+    src/alerting/alertmanager,
+    src/config,
+    src/web/api,
+    src/web/dashboards,
+    src/storage/tsdb,
+    src/storage/shards/shared,
+    src/storage/query,
+  ]

@@ -1,0 +1,31 @@
+# What each part may import besides itself. The longest matching path counts; test/tidy/imports.test.ts checks it.
+.:
+  [
+    src/core/base,
+    src/core/model,
+    src/core/yaml,
+    src/core/schema,
+    src/core/ports/node/exists.ts,
+    protocols/http,
+    protocols/bus/member-messages.ts,
+    src/ingest/discovery,
+    src/ingest/relabel,
+    src/ingest/scrape,
+    src/alerting/rules,
+    src/alerting/notifier,
+    src/alerting/alertmanager,
+  ]
+version-changes: [src/core/model, src/core/yaml, src/promql]
+saved: [src/core/base, src/core/ports, protocols/http, protocols/bus/document-messages.ts]
+operator:
+  [
+    src/core/base,
+    src/core/model,
+    src/core/ports,
+    src/core/schema,
+    protocols/http,
+    src/promql,
+    src/ingest/discovery,
+    src/alerting/rules,
+    src/config,
+  ]
