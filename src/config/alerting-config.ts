@@ -9,7 +9,7 @@ import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../core/
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
 import { checkStaticTargets } from './scrape-config.ts'
 import { sigv4Config, toSigV4Options } from '../core/schema/sigv4.ts'
-import { always, duration, field, list, oneOf, optional, struct, text } from '../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, list, oneOf, optional, struct, text } from '../core/schema/schema.ts'
 import type { Reader, ValueOf } from '../core/schema/schema.ts'
 
 const alertmanagerConfig = struct(
@@ -20,7 +20,7 @@ const alertmanagerConfig = struct(
     scheme: field(text(), 'http'),
     path_prefix: field(text()),
     timeout: field(duration(), 10_000),
-    api_version: always(
+    api_version: alwaysPrinted(
       oneOf(['v2'], (version) => `expected Alertmanager api version to be one of [v2] but got ${version}`),
       'v2',
     ),

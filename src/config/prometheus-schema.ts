@@ -4,7 +4,7 @@ import { storageConfig, tracingConfig, otlpConfig } from './storage-config.ts'
 import { globalConfig, runtimeConfig } from './global-config.ts'
 import { scrapeConfigList } from './scrape-config.ts'
 import { quote } from '../core/model/labels.ts'
-import { always, field, filePath, list, struct } from '../core/schema/schema.ts'
+import { alwaysPrinted, field, filePath, list, struct } from '../core/schema/schema.ts'
 import type { ValueOf } from '../core/schema/schema.ts'
 import { alertingConfig } from './alerting-config.ts'
 
@@ -12,7 +12,7 @@ import { alertingConfig } from './alerting-config.ts'
 const globPath = /^[^*]*(\*[^/]*)?$/
 
 export const prometheusConfig = struct('config.plain', {
-  global: always(globalConfig),
+  global: alwaysPrinted(globalConfig),
   runtime: field(runtimeConfig),
   alerting: field(alertingConfig),
   rule_files: field(

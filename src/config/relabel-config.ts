@@ -7,7 +7,7 @@ import { defaultRelabelRule, relabelActions } from '../ingest/relabel/rule.ts'
 import type { NameValidation, RelabelAction, RelabelRule } from '../ingest/relabel/rule.ts'
 import { isNull } from '../core/yaml/scalar.ts'
 import { FlowList } from '../core/schema/dump.ts'
-import { always, field, isValidName, list, nullableList, struct, text, uint64 } from '../core/schema/schema.ts'
+import { alwaysPrinted, field, isValidName, list, nullableList, struct, text, uint64 } from '../core/schema/schema.ts'
 import type { Reader, Report, Schema, ValueOf } from '../core/schema/schema.ts'
 
 /** Null if the key is missing: some actions forbid the key even with its default value. */
@@ -38,11 +38,11 @@ const sourceLabels = nullableList(
 
 const relabelConfig = struct('relabel.plain', {
   source_labels: field({ ...sourceLabels, print: (value) => new FlowList(value ?? []) }),
-  separator: always(text(), defaultRelabelRule.separator),
+  separator: alwaysPrinted(text(), defaultRelabelRule.separator),
   regex: field(regex),
   modulus: field(uint64()),
   target_label: field(text()),
-  replacement: always(text(), defaultRelabelRule.replacement),
+  replacement: alwaysPrinted(text(), defaultRelabelRule.replacement),
   action: field(action, defaultRelabelRule.action),
 })
 export type RelabelValue = ValueOf<typeof relabelConfig>

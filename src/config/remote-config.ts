@@ -5,7 +5,7 @@ import { sigv4Config, toSigV4Options } from '../core/schema/sigv4.ts'
 import { checkHttpClient, httpClientFields, reservedHeaders, toHttpClientOptions } from '../core/schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
 import {
-  always,
+  alwaysPrinted,
   bool,
   duration,
   field,
@@ -54,8 +54,8 @@ const queueConfig = struct('config.QueueConfig', {
 })
 
 const metadataConfig = struct('config.MetadataConfig', {
-  send: always(bool(), true),
-  send_interval: always(duration(), 60_000),
+  send: alwaysPrinted(bool(), true),
+  send_interval: alwaysPrinted(duration(), 60_000),
   max_samples_per_send: field(int(), 2000),
 })
 
@@ -184,7 +184,7 @@ function checkMode(
 const remoteWriteConfig = struct(
   'config.plain',
   {
-    url: always(url()),
+    url: alwaysPrinted(url()),
     remote_timeout: field(duration(), 30_000),
     headers: field(map(text())),
     write_relabel_configs: field(relabelConfigs('empty or null relabeling rule in remote write config')),
@@ -249,7 +249,7 @@ function checkQueue(queue: ValueOf<typeof queueConfig>, report: Report): void {
 const remoteReadConfig = struct(
   'config.plain',
   {
-    url: always(url()),
+    url: alwaysPrinted(url()),
     remote_timeout: field(duration(), 60_000),
     chunked_read_limit: field(uint('uint64'), 50_000_000),
     headers: field(map(text())),

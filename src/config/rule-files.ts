@@ -23,7 +23,7 @@ import { readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
 import {
   Reader,
-  always,
+  alwaysPrinted,
   duration,
   field,
   int,
@@ -43,7 +43,7 @@ const metadata = struct('metadata.Metadata', { type: field(text()), unit: field(
 const rule = struct('rulefmt.Rule', {
   record: field(text()),
   alert: field(text()),
-  expr: always(text()),
+  expr: alwaysPrinted(text()),
   for: field(duration()),
   keep_firing_for: field(duration()),
   labels: field(map(text())),
@@ -51,14 +51,14 @@ const rule = struct('rulefmt.Rule', {
   metadata: field(optional(metadata)),
 })
 const group = struct('rulefmt.RuleGroup', {
-  name: always(text()),
+  name: alwaysPrinted(text()),
   interval: field(duration()),
   query_offset: field(optional(duration())),
   limit: field(int()),
-  rules: always(list(rule, '[]rulefmt.Rule')),
+  rules: alwaysPrinted(list(rule, '[]rulefmt.Rule')),
   labels: field(map(text())),
 })
-const ruleFile = struct('rulefmt.RuleGroups', { groups: always(list(group, '[]rulefmt.RuleGroup')) })
+const ruleFile = struct('rulefmt.RuleGroups', { groups: alwaysPrinted(list(group, '[]rulefmt.RuleGroup')) })
 
 type RuleValue = ValueOf<typeof rule>
 

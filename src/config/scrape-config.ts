@@ -13,7 +13,7 @@ import type { GlobalDefaults } from './global-config.ts'
 import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../core/schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
 import {
-  always,
+  alwaysPrinted,
   bool,
   duration,
   field,
@@ -35,10 +35,10 @@ const emptyScrapeConfig = 'empty or null scrape config section'
 export const scrapeConfig = struct(
   'config.ScrapeConfig',
   {
-    job_name: always(text()),
+    job_name: alwaysPrinted(text()),
     honor_labels: field(bool()),
-    honor_timestamps: always(bool(), true),
-    track_timestamps_staleness: always(bool()),
+    honor_timestamps: alwaysPrinted(bool(), true),
+    track_timestamps_staleness: alwaysPrinted(bool()),
     params: field(map(list(text()), 'url.Values')),
     scrape_interval: field(duration()),
     scrape_timeout: field(duration()),
@@ -50,7 +50,7 @@ export const scrapeConfig = struct(
     scrape_failure_log_file: field(filePath()),
     metrics_path: field(text(), '/metrics'),
     scheme: field(text(), 'http'),
-    enable_compression: always(bool(), true),
+    enable_compression: alwaysPrinted(bool(), true),
     ...limitFields,
     native_histogram_bucket_limit: field(uint()),
     native_histogram_min_bucket_factor: field(float()),

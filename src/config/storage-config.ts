@@ -6,7 +6,7 @@ import { tlsConfig, toTlsOptions } from '../core/schema/http-client.ts'
 import { checkHeaders } from './remote-config.ts'
 import {
   address,
-  always,
+  alwaysPrinted,
   bool,
   duration,
   field,
@@ -44,7 +44,7 @@ const tsdbConfig = struct(
   'config.plain',
   {
     // Prometheus' internal value in milliseconds, which it prints and reads by mistake
-    outofordertimewindow: always(int('int64')),
+    outofordertimewindow: alwaysPrinted(int('int64')),
     out_of_order_time_window: field(duration()),
     stale_series_compaction_threshold: field(float()),
     chunk_encoding: field(struct('config.ChunkEncodingConfig', { floats: field(text()) })),

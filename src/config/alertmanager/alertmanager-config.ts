@@ -16,7 +16,7 @@ import {
   type ReceiverOptions,
 } from '../../alerting/alertmanager/receivers/receiver.ts'
 import {
-  always,
+  alwaysPrinted,
   duration,
   field,
   filePath,
@@ -80,7 +80,7 @@ export type AlertmanagerLoadResult =
 // Names such as 'config.plain' are Alertmanager's Go types, which appear in error messages
 const globalConfig = struct(
   'config.plain',
-  { resolve_timeout: always(duration(), 300_000), ...receiverGlobalFields },
+  { resolve_timeout: alwaysPrinted(duration(), 300_000), ...receiverGlobalFields },
   { check: checkReceiverGlobals },
 )
 
@@ -93,7 +93,7 @@ export function schemaOf(reading: MatcherReading) {
     route: field(optional(routeConfig(reading))),
     inhibit_rules: field(list(inhibitRuleConfig(reading), '[]common.InhibitRule')),
     receivers: field(list(receiverConfig, '[]config.Receiver')),
-    templates: always(list(filePath())),
+    templates: alwaysPrinted(list(filePath())),
     mute_time_intervals: field(muteTimeIntervalList),
     time_intervals: field(timeIntervalList),
     tracing: field(tracingConfig),

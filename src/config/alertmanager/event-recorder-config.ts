@@ -26,7 +26,7 @@ const webhookOutput = struct(
   {
     name: field(text()),
     url: field(secretUrl()),
-    http_config: commonFields(true).http_config,
+    http_config: commonFields({ sendsResolvedByDefault: true }).http_config,
     timeout: field(duration()),
     workers: field(int()),
     max_retries: field(int()),

@@ -5,7 +5,7 @@ import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import { quote } from '../../core/model/labels.ts'
 import type { CompiledMatcher } from '../../core/model/matching.ts'
 import {
-  always,
+  alwaysPrinted,
   bool,
   duration,
   field,
@@ -58,7 +58,7 @@ export function routeConfig(reading: MatcherReading): Schema<RouteValue> {
       matchers: field(matcherList(reading)),
       mute_time_intervals: field(list(text())),
       active_time_intervals: field(list(text())),
-      continue: always(bool()),
+      continue: alwaysPrinted(bool()),
       routes: field(list(children, '[]*config.Route', 'empty or null route')),
       group_wait: field(optional(duration())),
       group_interval: field(optional(duration())),

@@ -6,7 +6,7 @@ import {
   type TimeInterval,
 } from '../../alerting/alertmanager/muting/time-intervals.ts'
 import { FlowList } from '../../core/schema/dump.ts'
-import { always, field, list, nullableList, optional, struct, text } from '../../core/schema/schema.ts'
+import { alwaysPrinted, field, list, nullableList, optional, struct, text } from '../../core/schema/schema.ts'
 import type { Schema, ValueOf } from '../../core/schema/schema.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
@@ -115,7 +115,7 @@ function minuteOf(time: string): number | string {
 
 const timeRange = struct(
   'timeinterval.yamlTimeRange',
-  { start_time: always(text()), end_time: always(text()) },
+  { start_time: alwaysPrinted(text()), end_time: alwaysPrinted(text()) },
   {
     check({ start_time, end_time }, report) {
       if (start_time === '' || end_time === '') return report(null, 'both start and end times must be provided')
@@ -141,7 +141,7 @@ const timeInterval = struct('timeinterval.TimeInterval', {
 function namedIntervals(what: string) {
   return struct(
     'config.plain',
-    { name: always(text()), time_intervals: always(list(timeInterval, '[]timeinterval.TimeInterval')) },
+    { name: alwaysPrinted(text()), time_intervals: alwaysPrinted(list(timeInterval, '[]timeinterval.TimeInterval')) },
     {
       check({ name }, report) {
         if (name === '') report(null, `missing name in ${what}`)

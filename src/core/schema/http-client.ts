@@ -3,7 +3,7 @@
 import type { HttpClientOptions, OAuth2Options, TlsOptions, TlsVersion } from '../model/http-options.ts'
 import {
   address,
-  always,
+  alwaysPrinted,
   anything,
   bool,
   field,
@@ -40,7 +40,7 @@ export const tlsConfig = struct(
     cert_ref: field(text()),
     key_ref: field(text()),
     server_name: field(text()),
-    insecure_skip_verify: always(bool()),
+    insecure_skip_verify: alwaysPrinted(bool()),
     min_version: field(tlsVersion),
     max_version: field(tlsVersion),
   },
@@ -235,8 +235,8 @@ export function httpClientFields(
     bearer_token: field(secret()),
     bearer_token_file: field(filePath()),
     tls_config: field(tlsConfig),
-    follow_redirects: always(bool(), defaults.followRedirects),
-    enable_http2: always(bool(), defaults.enableHttp2),
+    follow_redirects: alwaysPrinted(bool(), defaults.followRedirects),
+    enable_http2: alwaysPrinted(bool(), defaults.enableHttp2),
     ...proxyFields,
     http_headers: field(
       optional(

@@ -57,7 +57,7 @@ export interface Field<T> {
   /** The default if the key is missing. */
   initial(): T
   /** Whether zero values are also printed. */
-  readonly always: boolean
+  readonly isAlwaysPrinted: boolean
 }
 
 export type Fields = Readonly<Record<string, Field<unknown>>>
@@ -208,12 +208,12 @@ function excerptOf(node: YamlNode): string {
 
 /** A key whose default is the zero value, unless given. Zero values are not printed. */
 export function field<T>(schema: Schema<T>, initial?: T): Field<T> {
-  return { schema, initial: () => (initial === undefined ? schema.zero() : initial), always: false }
+  return { schema, initial: () => (initial === undefined ? schema.zero() : initial), isAlwaysPrinted: false }
 }
 
-/** Like `field`, but always printed. */
-export function always<T>(schema: Schema<T>, initial?: T): Field<T> {
-  return { ...field(schema, initial), always: true }
+/** Like `field`, but the printed configuration has the key even with the zero value. */
+export function alwaysPrinted<T>(schema: Schema<T>, initial?: T): Field<T> {
+  return { ...field(schema, initial), isAlwaysPrinted: true }
 }
 
 type TextOptions = {
@@ -547,9 +547,9 @@ function byYamlKey(a: string, b: string): number {
 
 /**
  * Values of any type, which are passed on unchanged.
- * @param exact represents integers as bigints if a number is not precise enough.
+ * With `keepsLargeIntegers`, an integer becomes a bigint if a number is not precise enough.
  */
-export function anything(exact = false): Schema<unknown> {
+export function anything({ keepsLargeIntegers = false } = {}): Schema<unknown> {
   const read = (node: YamlNode): unknown => {
     if (node.kind === 'list') return Object.freeze(node.items.map(read))
     if (node.kind === 'map')
@@ -557,7 +557,7 @@ export function anything(exact = false): Schema<unknown> {
     const resolved = resolveScalar(node)
     if (resolved.tag === '!!null') return null
     if (resolved.tag !== '!!int') return resolved.value
-    return exact && !Number.isSafeInteger(Number(resolved.value)) ? resolved.value : Number(resolved.value)
+    return keepsLargeIntegers && !Number.isSafeInteger(Number(resolved.value)) ? resolved.value : Number(resolved.value)
   }
   const print = (value: unknown): Dump => {
     if (Array.isArray(value)) return value.map(print)
@@ -645,7 +645,7 @@ export function struct<F extends Fields>(
     print: (value) =>
       new DumpMap(
         names
-          .filter((name) => fields[name]!.always || !fields[name]!.schema.isZero(valueOf(value, name)))
+          .filter((name) => fields[name]!.isAlwaysPrinted || !fields[name]!.schema.isZero(valueOf(value, name)))
           .map((name) => [name, fields[name]!.schema.print(valueOf(value, name))] as const),
       ),
   }

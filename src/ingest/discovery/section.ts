@@ -6,7 +6,7 @@ import {
   type HttpClientValue,
 } from '../../core/schema/http-client.ts'
 import {
-  always,
+  alwaysPrinted,
   list,
   struct,
   text,
@@ -98,7 +98,7 @@ export function optionsWithHttp<V extends HttpClientValue>(
 
 /** `filters: [{name, values}]` */
 export function nameValues(typeName: string) {
-  return struct(typeName, { name: always(text()), values: always(list(text())) })
+  return struct(typeName, { name: alwaysPrinted(text()), values: alwaysPrinted(list(text())) })
 }
 
 /** Reports a problem unless the text is an http or https URL with a host. */

@@ -7,7 +7,7 @@ import { isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import { printMatcher } from '../matching/matchers.ts'
 import type { Inhibition } from '../muting/inhibition.ts'
 import type { NotificationReason } from '../notification.ts'
-import { filled } from '../receivers/exchange.ts'
+import { omitEmpty } from '../receivers/exchange.ts'
 import { hexOf, sha256 } from '../../../core/base/digests.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { Silence } from '../shared-state.ts'
@@ -30,7 +30,7 @@ const labelMap = (labels: Labels): Json | undefined => (labels.length === 0 ? un
 const unsigned = (hexadecimal: string): string => BigInt(`0x${hexadecimal}`).toString()
 
 function alertJson({ identity, annotations, startsAt, endsAt }: Alert, resolved: boolean): Json {
-  return filled({
+  return omitEmpty({
     fingerprint: unsigned(identity.fingerprint),
     name: identity.name,
     labels: labelMap(identity.labels),
@@ -48,7 +48,7 @@ const grouped = (alert: Alert, atMs: number): Json => ({
 })
 
 function groupInfo({ key, labels, route }: AlertGroup): Json {
-  return filled({
+  return omitEmpty({
     groupKey: key,
     groupLabels: labelMap(labels),
     groupId: hexOf(sha256(key)),
@@ -63,7 +63,7 @@ const matcherTypes: Readonly<Record<MatchKind, string>> = {
   '!~': 'TYPE_NOT_REGEXP',
 }
 const matcherJson = (matcher: Matcher): Json =>
-  filled({
+  omitEmpty({
     type: matcherTypes[matcher.kind],
     name: matcher.name,
     pattern: matcher.value,
@@ -85,7 +85,7 @@ function silenceJson({
   const endsAt = timestamp(momentOf(endsAtMs))
   const updatedAt = timestamp(momentOf(updatedAtMs))
   const notes = Object.keys(annotations).length === 0 ? undefined : annotations
-  return filled({
+  return omitEmpty({
     id,
     matchers: sets[0]?.matchers,
     annotations: notes,
@@ -99,7 +99,7 @@ function silenceJson({
 }
 
 const mutedAlert = ({ labels, fingerprint }: AlertIdentity): Json =>
-  filled({ labels: labelMap(labels), fingerprint: unsigned(fingerprint) })
+  omitEmpty({ labels: labelMap(labels), fingerprint: unsigned(fingerprint) })
 
 export const started = (version: string, buildContext: string): EventData => ({
   alertmanagerStartupEvent: { version, buildContext },
@@ -152,16 +152,20 @@ export function notified({
   const firing = alerts.filter((alert) => !isResolved(alert, atMs))
   const resolved = alerts.filter((alert) => isResolved(alert, atMs))
   return {
-    notification: filled({
+    notification: omitEmpty({
       alerts: [...alerts, ...quiet].map((alert) => grouped(alert, atMs)),
       firingAlerts: firing!.map(({ identity }) => reference(identity)),
       resolvedAlerts: resolved!.map(({ identity }) => reference(identity)),
       mutedAlerts: quiet.map(({ identity }) => reference(identity)),
-      groupInfo: filled({ ...groupInfo(group), matchers: group.route.matchers.map(matcherJson), groupUuid: groupId }),
+      groupInfo: omitEmpty({
+        ...groupInfo(group),
+        matchers: group.route.matchers.map(matcherJson),
+        groupUuid: groupId,
+      }),
       repeatInterval: `${group.route.repeatIntervalMs / 1000}s`,
       reason: reasons[reason],
       flushId: String(group.flushes),
-      integration: filled({ name: integration, index: index === 0 ? '' : String(index) }),
+      integration: omitEmpty({ name: integration, index: index === 0 ? '' : String(index) }),
     }),
   }
 }
@@ -174,7 +178,7 @@ export const silenceMutedAlert = (silence: Silence, alert: AlertIdentity): Event
 export const inhibitionMutedAlert = ({ source, rule }: Inhibition, alert: AlertIdentity): EventData => ({
   inhibitionMutedAlert: {
     inhibitRules: [
-      filled({
+      omitEmpty({
         sourceMatchers: rule.sourceMatchers.map(matcherJson),
         targetMatchers: rule.targetMatchers.map(matcherJson),
         equalLabels: [...rule.equal].sort(),

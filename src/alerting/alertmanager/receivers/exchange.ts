@@ -66,16 +66,23 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
     const why = messageOf(thrown)
       .replaceAll(post.url, '<redacted>')
       .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
-    if (thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN') throw new SendFailure(why, false, 'configError')
+    if (thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN')
+      throw new SendFailure(why, { retry: false, reason: 'configError' })
     const status = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
     if (typeof status === 'number') {
-      const failure = new SendFailure(`cannot read the answer: ${why}`, true, 'other', { unsure: status < 300 })
+      const failure = new SendFailure(`cannot read the answer: ${why}`, {
+        retry: true,
+        reason: 'other',
+        unsure: status < 300,
+      })
       return new ReceiverResponse(status, {}, failure)
     }
     const isUnsure = !isUnsent(thrown)
-    if (signal.aborted) throw new SendFailure(why, true, 'contextCanceled', { unsure: isUnsure })
+    if (signal.aborted) throw new SendFailure(why, { retry: true, reason: 'contextCanceled', unsure: isUnsure })
     const late = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT' && timeoutMs > 0
-    throw new SendFailure(late ? `${why}: configured timeout reached (${timeoutMs}ms)` : why, true, 'requestError', {
+    throw new SendFailure(late ? `${why}: configured timeout reached (${timeoutMs}ms)` : why, {
+      retry: true,
+      reason: 'requestError',
       unsure: isUnsure,
     })
   }
@@ -96,7 +103,7 @@ export const bodyBytes = (max: number, bodyOf: (text: string) => object): SizeLi
 })
 
 /** Removes the fields that Go's `omitempty` omits. */
-export function filled(object: Readonly<Record<string, unknown>>): Record<string, unknown> {
+export function omitEmpty(object: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(object).filter(
       ([, value]) =>
@@ -155,7 +162,9 @@ export function accept(response: ReceiverResponse, statusRules: StatusRules = {}
   const { temporary = [408], content = contentStatuses } = statusRules
   const retry = reason === 'rateLimited' || reason === 'serverError' || temporary.includes(status)
   const isContent = !retry && content.includes(status)
-  throw new SendFailure(message, retry, reason, {
+  throw new SendFailure(message, {
+    retry,
+    reason,
     waitMs: requestedWaitMs(response),
     isContent,
     fields: statusRules.fields?.(errorBody) ?? [],
@@ -186,12 +195,12 @@ export function secretOf(
   try {
     return decodeText(files.read(file)).trim()
   } catch (thrown) {
-    throw new SendFailure(`read ${name}: ${messageOf(thrown)}`, false, 'fileReadError')
+    throw new SendFailure(`read ${name}: ${messageOf(thrown)}`, { retry: false, reason: 'fileReadError' })
   }
 }
 
 /** The address of an incoming webhook is its password. */
-export function hook(
+export function webhookUrlOf(
   options: Readonly<{ webhook_url: Secret; webhook_url_file: string }>,
   { files }: Pick<ReceiverDependencies, 'files'>,
 ): string {

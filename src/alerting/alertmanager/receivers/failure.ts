@@ -1,6 +1,7 @@
 import type { FailureReason } from '../notification.ts'
 
-type Details = Partial<Pick<SendFailure, 'unsure' | 'waitMs' | 'isContent' | 'fields'>>
+type Details = Pick<SendFailure, 'retry'> &
+  Partial<Pick<SendFailure, 'reason' | 'unsure' | 'waitMs' | 'isContent' | 'fields'>>
 
 /** A failed attempt to notify. The message holds no secret. */
 export class SendFailure extends Error {
@@ -15,10 +16,11 @@ export class SendFailure extends Error {
   readonly isContent: boolean
   /** The fields of the message that the service has named in its refusal. */
   readonly fields: readonly string[]
-  constructor(message: string, retry: boolean, reason: FailureReason = 'other', details: Details = {}) {
+
+  constructor(message: string, details: Details) {
     super(message)
-    this.retry = retry
-    this.reason = reason
+    this.retry = details.retry
+    this.reason = details.reason ?? 'other'
     this.unsure = details.unsure ?? false
     this.waitMs = details.waitMs ?? 0
     this.isContent = details.isContent ?? false

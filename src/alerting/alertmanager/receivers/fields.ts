@@ -2,7 +2,7 @@
 import { Secret } from '../../../core/base/secret.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { httpClientConfig } from '../../../core/schema/http-client.ts'
-import { always, bool, field, filePath, optional, secret, struct, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, bool, field, filePath, optional, secret, struct, text } from '../../../core/schema/schema.ts'
 import type { Field, Report, Schema } from '../../../core/schema/schema.ts'
 import { parseGoUrl, redactUrl } from '../../../core/model/net/url.ts'
 
@@ -55,9 +55,9 @@ export function templated(name: string, schema = text()): Field<string> {
 }
 
 /** The keys that all integrations begin with. */
-export function commonFields(sendResolved: boolean) {
+export function commonFields({ sendsResolvedByDefault }: Readonly<{ sendsResolvedByDefault: boolean }>) {
   return {
-    send_resolved: always(bool(), sendResolved),
+    send_resolved: alwaysPrinted(bool(), sendsResolvedByDefault),
     http_config: field(optional(httpClientConfig)),
   }
 }
@@ -91,7 +91,7 @@ export function oneOfBoth<V extends object>(
 
 /** The keys for services that provide a URL for messages. */
 export const webhookFields = {
-  ...commonFields(true),
+  ...commonFields({ sendsResolvedByDefault: true }),
   webhook_url: field(secretUrl()),
   webhook_url_file: field(filePath()),
 }

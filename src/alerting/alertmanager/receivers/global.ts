@@ -1,7 +1,7 @@
 // The defaults that receivers inherit from `global:`. Source: alertmanager config.GlobalConfig.
 import { httpClientConfig, tlsConfig } from '../../../core/schema/http-client.ts'
 import type { Secret } from '../../../core/base/secret.ts'
-import { always, bool, field, optional, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, bool, field, optional, text } from '../../../core/schema/schema.ts'
 import type { FieldsValue, Report } from '../../../core/schema/schema.ts'
 import { atMostOne, hostPort, isGiven, secretOrFile, secretUrl, webUrl } from './fields.ts'
 
@@ -19,7 +19,7 @@ export const receiverGlobalFields = {
   ...secretOrFile('smtp_auth_password'),
   ...secretOrFile('smtp_auth_secret'),
   smtp_auth_identity: field(text()),
-  smtp_require_tls: always(bool(), true),
+  smtp_require_tls: alwaysPrinted(bool(), true),
   smtp_tls_config: field(optional(tlsConfig), tlsConfig.defaults()),
   smtp_force_implicit_tls: field(optional(bool())),
   ...secretOrFile('slack_api_url', secretUrl()),

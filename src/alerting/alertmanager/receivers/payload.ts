@@ -10,12 +10,12 @@ import type { Texts } from './texts.ts'
  * YAML, so that `"{{ len .Alerts }}"` becomes a number and JSON an object; strings in that output are not executed
  * again. Keys are in the order Go writes them. @see alertmanager template.DeepCopyWithTemplate
  */
-export function fillStructure(value: unknown, texts: Texts): unknown {
-  if (typeof value === 'string') return typed(texts.say(value))
+export function expandStructure(value: unknown, texts: Texts): unknown {
+  if (typeof value === 'string') return typed(texts.body(value))
   if (typeof value === 'bigint') return exactly(String(value))
-  if (Array.isArray(value)) return value.map((item) => fillStructure(item, texts))
+  if (Array.isArray(value)) return value.map((item) => expandStructure(item, texts))
   if (typeof value !== 'object' || value === null) return value
-  return sorted(Object.entries(value).map(([key, inner]) => [texts.fill(key), fillStructure(inner, texts)]))
+  return sorted(Object.entries(value).map(([key, inner]) => [texts.required(key), expandStructure(inner, texts)]))
 }
 
 /**

@@ -97,11 +97,8 @@ export class PlainForm {
     const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
     if (listed > 0) return textOf(listed)
     // the title comes first, because the cut may remove the label `alertname`
-    return cutToFit(
-      [plainTitle(this.notification, escape), ...linesOf(1).slice(1)].join(lineBreak),
-      ending,
-      limit,
-      false,
-    )
+    return cutToFit([plainTitle(this.notification, escape), ...linesOf(1).slice(1)].join(lineBreak), limit, {
+      note: ending,
+    })
   }
 }

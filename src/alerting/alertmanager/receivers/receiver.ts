@@ -1,6 +1,6 @@
 // One entry of `receivers:`, and the options that its integrations inherit from `global:`.
 // Source: alertmanager config.Receiver and Config.UnmarshalYAML.
-import { always, field, list, map, struct, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, field, list, map, struct, text } from '../../../core/schema/schema.ts'
 import type { Field, Reader, Report, ValueOf } from '../../../core/schema/schema.ts'
 import { quote } from '../../../core/model/labels.ts'
 import type { ReceiverGlobals } from './global.ts'
@@ -14,7 +14,7 @@ type Lists = { readonly [N in keyof Table as `${N}_configs`]: readonly Entry<N>[
 export const receiverConfig = struct(
   'config.plain',
   {
-    name: always(text()),
+    name: alwaysPrinted(text()),
     labels: field(map(text())),
     ...(Object.fromEntries(
       namedIntegrations.map(([name, { section }]) => [

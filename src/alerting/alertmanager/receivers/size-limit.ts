@@ -40,9 +40,14 @@ export function mostThatFit(max: number, fits: (count: number) => boolean): numb
 /**
  * Cuts the end of a text, so that it fits together with the note.
  * @param note '' for none
- * @param isHtml removes all tags, because a cut would leave some open
+ * @param format HTML loses all its tags, because a cut would leave some open
  */
-export function cutToFit(text: string, note: string, limit: SizeLimit, isHtml: boolean): string {
+export function cutToFit(
+  text: string,
+  limit: SizeLimit,
+  { note = '', format = 'text' }: Readonly<{ note?: string; format?: 'text' | 'html' }> = {},
+): string {
+  const isHtml = format === 'html'
   const all = Array.from(isHtml ? text.replace(/<[^<>]*>/g, '') : text)
   const first = (count: number): string => {
     const start = all.slice(0, count).join('')

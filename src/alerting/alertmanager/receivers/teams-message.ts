@@ -34,7 +34,7 @@ export async function sendToTeams(
 
   for (;;) {
     // Teams ignores a single line break
-    const text = plain?.text({ lineBreak: '\n\n' }) ?? texts.say(template, { max, sizeOf })
+    const text = plain?.text({ lineBreak: '\n\n' }) ?? texts.body(template, { max, sizeOf })
     const response = await exchange(client, { url, json: message(text) }, signal)
     const statusInBody = /\bHTTP error (\d{3})\b/.exec(response.errorBody)?.[1]
 
@@ -44,16 +44,19 @@ export async function sendToTeams(
 
     accept(response)
     if (statusInBody === '429')
-      throw new SendFailure('Microsoft Teams takes no more messages for now', true, 'rateLimited')
+      throw new SendFailure('Microsoft Teams takes no more messages for now', { retry: true, reason: 'rateLimited' })
     if (statusInBody !== undefined) {
       const reason = reasonOf(Number(statusInBody))
       // Microsoft asks to retry 412, which reports concurrent changes of a conversation
       const retry = reason === 'serverError' || statusInBody === '412'
-      throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${statusInBody}`, retry, reason, {
+      throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${statusInBody}`, {
+        retry,
+        reason,
         isContent: contentStatuses.includes(Number(statusInBody)),
       })
     }
-    if (/\bdelivery failed\b/i.test(response.errorBody)) throw new SendFailure(response.errorBody.slice(0, 200), true)
+    if (/\bdelivery failed\b/i.test(response.errorBody))
+      throw new SendFailure(response.errorBody.slice(0, 200), { retry: true })
     return
   }
 }

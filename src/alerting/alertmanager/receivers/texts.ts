@@ -1,8 +1,8 @@
 // Expands the configured templates for one attempt to send a notification. Integrations choose a method by what should
 // happen if the template fails:
-// - `say`, `title`, `html`, `fit`: people get the alerts as plain text, because a plain page is better than none.
-// - `extra`, `oneOf`: the optional value is left out.
-// - `fill`: the attempt fails, because nothing can be sent without an address.
+// - `body`, `fittedBody`, `title`, `html`: people get the alerts as plain text, because a plain page is better than none.
+// - `optional`, `oneOf`: the value is left out.
+// - `required`: the attempt fails, because nothing can be sent without an address.
 //
 // A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
 import type { Logger } from '../../../core/base/logger.ts'
@@ -74,14 +74,14 @@ export class Texts {
   }
 
   /** Text that decides where the notification goes: an address, a key, a channel. Throws if the template fails. */
-  fill(template: string): string {
+  required(template: string): string {
     const result = this.#expand(template)
     if (result.kind === 'ok') return result.text
-    throw new SendFailure(`cannot execute template: ${result.message}`, false, 'templateError')
+    throw new SendFailure(`cannot execute template: ${result.message}`, { retry: false, reason: 'templateError' })
   }
 
   /** Optional text, such as a link, a colour or an icon; '' if the template fails. */
-  extra(template: string): string {
+  optional(template: string): string {
     const result = this.#expand(template)
     if (result.kind === 'ok') return result.text
     this.#logMistake(result.message)
@@ -93,7 +93,7 @@ export class Texts {
    * other text.
    */
   oneOf(template: string, values: readonly string[]): string | null {
-    const text = this.extra(template).trim()
+    const text = this.optional(template).trim()
     const value = values.find((one) => one.toLowerCase() === text.toLowerCase())
     if (value === undefined && text !== '')
       this.#options.logger.warn(
@@ -104,8 +104,8 @@ export class Texts {
   }
 
   /** Text for people, with the alerts as plain text if the template fails. */
-  say(template: string, limit?: SizeLimit): string {
-    if (limit !== undefined) return this.fit(template, limit, 'text').text
+  body(template: string, limit?: SizeLimit): string {
+    if (limit !== undefined) return this.fittedBody(template, limit, 'text').text
     return this.#textOrFallback(this.#expandWithMarkup(template), (mistake) => this.#plainText(mistake))
   }
 
@@ -123,8 +123,8 @@ export class Texts {
     )
   }
 
-  /** Like `say` or `html`, within a limit. Only if the first alert alone is too long is the text cut. */
-  fit(template: string, limit: SizeLimit, format: 'text' | 'html'): FittedText {
+  /** Like `body` or `html`, within a limit. Only if the first alert alone is too long is the text cut. */
+  fittedBody(template: string, limit: SizeLimit, format: 'text' | 'html'): FittedText {
     const total = this.#notification.alerts.length
     const fits = (text: string): boolean => limit.sizeOf(text) <= limit.max
     const expand = (texts: Texts): Expansion =>
@@ -134,41 +134,41 @@ export class Texts {
     if (whole.kind === 'ok' && fits(whole.text)) return { text: whole.text, shortened: 'no' }
 
     // A template that has failed only by the size of its output may succeed with fewer alerts
-    if (whole.kind === 'failed' && whole.isTooLong !== true) return this.#fitPlainText(whole, limit, format)
+    if (whole.kind === 'failed' && whole.isTooLong !== true) return this.#fitPlainText(whole.message, limit, format)
 
-    // The text is too long: search for the most alerts that fit. The last candidate that fits is the longest.
-    const withNote = (text: string, listed: number): string =>
-      (limit.addNote ?? addParagraph)(text, moreAlerts(total - listed))
-    let text = ''
-    const listed = mostThatFit(total - 1, (count) => {
+    // The text is too long: search for the most alerts that fit
+    const addNote = limit.addNote ?? addParagraph
+    const textListing = (count: number): string | null => {
       const result = expand(this.listingOnly(count))
-      const candidate = result.kind === 'ok' ? withNote(result.text, count) : null
-      if (candidate === null || !fits(candidate)) return false
-      text = candidate
-      return true
+      return result.kind === 'ok' ? addNote(result.text, moreAlerts(total - count)) : null
+    }
+    const listed = mostThatFit(total - 1, (count) => {
+      const candidate = textListing(count)
+      return candidate !== null && fits(candidate)
     })
-    if (listed > 0) return { text, shortened: 'fewerAlerts' }
+    const text = listed > 0 ? textListing(listed) : null
+    if (text !== null && fits(text)) return { text, shortened: 'fewerAlerts' }
 
     // Not even one alert fits: cut the text
     const first = total > 1 ? expand(this.listingOnly(1)) : whole
-    if (first.kind === 'failed') return this.#fitPlainText(first, limit, format)
+    if (first.kind === 'failed') return this.#fitPlainText(first.message, limit, format)
     // A template that gives the same text for one alert as for all does not list them, so none were omitted
     const listsAlerts = whole.kind === 'failed' || whole.text !== first.text
     return {
-      text: cutToFit(first.text, listsAlerts ? moreAlerts(total - 1) : '', limit, format === 'html'),
+      text: cutToFit(first.text, limit, { note: listsAlerts ? moreAlerts(total - 1) : '', format }),
       shortened: 'cut',
     }
   }
 
   /** Texts whose templates list only `count` alerts. */
   listingOnly(count: number): Texts {
-    const texts = this.about(this.#notification)
+    const texts = this.forAlertsOf(this.#notification)
     texts.#data = listingOnly(this.data, count)
     return texts
   }
 
   /** Texts of the same attempt for a part of the notification. */
-  about(notification: Notification): Texts {
+  forAlertsOf(notification: Notification): Texts {
     const texts = new Texts(notification, this.#options)
     texts.#problems = this.#problems
     return texts
@@ -182,16 +182,15 @@ export class Texts {
   }
 
   /** The plain text that replaces a failed template, with as many alerts as fit. */
-  #fitPlainText(failed: Expansion, limit: SizeLimit, format: 'text' | 'html'): FittedText {
-    // Records the failure, and returns its message
-    const mistake = this.#textOrFallback(failed, (message) => message)
+  #fitPlainText(mistake: string, limit: SizeLimit, format: 'text' | 'html'): FittedText {
+    this.#recordFallback(mistake)
+
     const textOf = (count: number): string => {
       const plain = this.#plainText(mistake, count)
       return format === 'html' ? preformatted(plain) : plain
     }
     const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
-    if (listed === 0)
-      return { text: cutToFit(textOf(1), '', limit, format === 'html'), shortened: 'cut', isFallback: true }
+    if (listed === 0) return { text: cutToFit(textOf(1), limit, { format }), shortened: 'cut', isFallback: true }
     return {
       text: textOf(listed),
       shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no',
@@ -227,9 +226,13 @@ export class Texts {
 
   #textOrFallback(result: Expansion, instead: (mistake: string) => string): string {
     if (result.kind === 'ok') return result.text
-    this.#logMistake(result.message)
-    this.#problems.fallback ??= { reason: 'templateError', message: result.message }
+    this.#recordFallback(result.message)
     return instead(result.message)
+  }
+
+  #recordFallback(mistake: string): void {
+    this.#logMistake(mistake)
+    this.#problems.fallback ??= { reason: 'templateError', message: mistake }
   }
 
   #logMistake(err: string): void {

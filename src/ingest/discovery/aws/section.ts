@@ -1,5 +1,15 @@
 // What the sections of AWS' mechanisms have in common. Source: prometheus discovery/aws.
-import { address, always, duration, field, int, list, secret, text, type Report } from '../../../core/schema/schema.ts'
+import {
+  address,
+  alwaysPrinted,
+  duration,
+  field,
+  int,
+  list,
+  secret,
+  text,
+  type Report,
+} from '../../../core/schema/schema.ts'
 import { nameValues } from '../section.ts'
 
 export const credentials = {
@@ -10,20 +20,20 @@ export const credentials = {
   external_id: field(text()),
 }
 export const filter = nameValues('aws.Filter')
-export const filters = always(list(filter, '[]*aws.Filter', 'empty or null section in filters'))
+export const filters = alwaysPrinted(list(filter, '[]*aws.Filter', 'empty or null section in filters'))
 export const machineFields = {
-  endpoint: always(address()),
-  region: always(text()),
+  endpoint: alwaysPrinted(address()),
+  region: alwaysPrinted(text()),
   ...credentials,
   refresh_interval: field(duration(), 60_000),
-  port: always(int(), 80),
+  port: alwaysPrinted(int(), 80),
 }
 export const clusterFields = {
-  region: always(text()),
-  endpoint: always(address()),
+  region: alwaysPrinted(text()),
+  endpoint: alwaysPrinted(address()),
   ...credentials,
   clusters: field(list(text())),
-  port: always(int(), 80),
+  port: alwaysPrinted(int(), 80),
   refresh_interval: field(duration(), 60_000),
 }
 

@@ -1,6 +1,6 @@
 // The section `kubernetes_sd_configs`. Source: prometheus discovery/kubernetes.
 import { isDefaultHttpClient } from '../../../core/schema/http-client.ts'
-import { always, bool, field, filePath, list, oneOf, struct, text, url } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, bool, field, filePath, list, oneOf, struct, text, url } from '../../../core/schema/schema.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
 
@@ -20,19 +20,21 @@ const allowedSelectors: Readonly<Record<KubernetesRole, readonly string[]>> = {
 
 export const section = discoverySection('kubernetes', {
   fields: withHttp(
-    { api_server: field(url()), role: always(role), kubeconfig_file: always(filePath()) },
+    { api_server: field(url()), role: alwaysPrinted(role), kubeconfig_file: alwaysPrinted(filePath()) },
     {
-      namespaces: field(struct('kubernetes.plain', { own_namespace: always(bool()), names: always(list(text())) })),
+      namespaces: field(
+        struct('kubernetes.plain', { own_namespace: alwaysPrinted(bool()), names: alwaysPrinted(list(text())) }),
+      ),
       selectors: field(
         list(struct('kubernetes.SelectorConfig', { role: field(role), label: field(text()), field: field(text()) })),
       ),
       attach_metadata: field(
         struct('kubernetes.AttachMetadataConfig', {
-          node: always(bool()),
-          namespace: always(bool()),
-          deployment: always(bool()),
-          job: always(bool()),
-          cronjob: always(bool()),
+          node: alwaysPrinted(bool()),
+          namespace: alwaysPrinted(bool()),
+          deployment: alwaysPrinted(bool()),
+          job: alwaysPrinted(bool()),
+          cronjob: alwaysPrinted(bool()),
         }),
       ),
     },

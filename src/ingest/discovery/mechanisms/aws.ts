@@ -1,6 +1,6 @@
 // `aws_sd_configs`: one section for all AWS mechanisms. `role` selects the mechanism, whose defaults apply.
 import { toHttpClientOptions } from '../../../core/schema/http-client.ts'
-import { address, always, duration, field, int, nullableList, oneOf, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, field, int, nullableList, oneOf, text } from '../../../core/schema/schema.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { credentials, filter } from '../aws/section.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, plainOptions, withHttp } from '../section.ts'
@@ -33,7 +33,7 @@ const role = oneOf(Object.keys(roles) as (keyof typeof roles)[], (name) => `unkn
  */
 const section = discoverySection('aws', {
   fields: {
-    role: always(role),
+    role: alwaysPrinted(role),
     region: field(text()),
     endpoint: field(address()),
     ...credentials,

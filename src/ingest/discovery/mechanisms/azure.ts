@@ -1,7 +1,7 @@
 // Virtual machines of Azure, including those in scale sets. Source: prometheus discovery/azure.
 import { appendAll } from '../../../core/base/append-all.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { always, duration, field, int, secret, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, int, secret, text } from '../../../core/schema/schema.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import { type AzureAccount, azureLogin } from '../../../core/cloud/azure.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
@@ -16,8 +16,8 @@ const section = discoverySection('azure', {
   fields: withHttp(
     {
       environment: field(text(), 'AzurePublicCloud'),
-      port: always(int(), 80),
-      subscription_id: always(text()),
+      port: alwaysPrinted(int(), 80),
+      subscription_id: alwaysPrinted(text()),
       tenant_id: field(text()),
       client_id: field(text()),
       client_secret: field(secret()),

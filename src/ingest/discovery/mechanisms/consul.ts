@@ -7,7 +7,7 @@ import { appendAll } from '../../../core/base/append-all.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import { decodeText, parseJsonText } from '../../../core/base/text-file.ts'
-import { address, always, bool, duration, field, list, map, secret, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, bool, duration, field, list, map, secret, text } from '../../../core/schema/schema.ts'
 import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { Timer } from '../../../core/ports/clock.ts'
@@ -32,7 +32,7 @@ const section = httpSection('consul', {
       scheme: field(text(), 'http'),
       username: field(text()),
       password: field(secret()),
-      allow_stale: always(bool(), true),
+      allow_stale: alwaysPrinted(bool(), true),
       refresh_interval: field(duration(), 30_000),
       services: field(list(text())),
       tags: field(list(text())),

@@ -1,6 +1,6 @@
 // Droplets and database clusters of DigitalOcean. Source: prometheus discovery/digitalocean.
 import { appendAll } from '../../../core/base/append-all.ts'
-import { always, duration, int, oneOf, type Schema } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, int, oneOf, type Schema } from '../../../core/schema/schema.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import { isNull } from '../../../core/yaml/scalar.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
@@ -24,10 +24,10 @@ const section = discoverySection('digitalocean', {
   fields: withHttp(
     {},
     {
-      refresh_interval: always(duration(), 60_000),
-      port: always(int(), 80),
-      role: always(role, 'droplets'),
-      httpclient: always(nothing),
+      refresh_interval: alwaysPrinted(duration(), 60_000),
+      port: alwaysPrinted(int(), 80),
+      role: alwaysPrinted(role, 'droplets'),
+      httpclient: alwaysPrinted(nothing),
     },
   ),
   check: (value, report) => {

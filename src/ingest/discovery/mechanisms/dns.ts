@@ -1,6 +1,6 @@
 // Targets from DNS records, with one group per name. Source: prometheus discovery/dns.
 import { messageOf } from '../../../core/base/errors.ts'
-import { always, duration, field, int, list, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, int, list, text } from '../../../core/schema/schema.ts'
 import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
 import { printAddress } from '../../../core/model/net/address.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
@@ -11,10 +11,10 @@ import { refreshing } from '../refresh.ts'
 
 const section = discoverySection('dns', {
   fields: {
-    names: always(list(text())),
+    names: alwaysPrinted(list(text())),
     refresh_interval: field(duration(), 30_000),
-    type: always(text(), 'SRV'),
-    port: always(int()),
+    type: alwaysPrinted(text(), 'SRV'),
+    port: alwaysPrinted(int()),
   },
   check: (value, report) => {
     if (value.names.length === 0) report('names', 'DNS-SD config must contain at least one SRV record name')

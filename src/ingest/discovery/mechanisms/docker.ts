@@ -1,6 +1,6 @@
 // Containers of a Docker engine: a target for each published or exposed TCP port in each network.
 // Source: prometheus discovery/moby/docker.go.
-import { address, always, bool, duration, int, list, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, bool, duration, int, list, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl } from '../../../core/model/net/url.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, nameValues, type OptionsOf, withHttp } from '../section.ts'
@@ -14,12 +14,12 @@ const section = httpSection('docker', {
   fields: withHttp(
     {},
     {
-      host: always(address()),
-      port: always(int(), 80),
-      filters: always(list(nameValues('moby.Filter'), '[]moby.Filter')),
-      host_networking_host: always(text(), 'localhost'),
-      refresh_interval: always(duration(), 60_000),
-      match_first_network: always(bool(), true),
+      host: alwaysPrinted(address()),
+      port: alwaysPrinted(int(), 80),
+      filters: alwaysPrinted(list(nameValues('moby.Filter'), '[]moby.Filter')),
+      host_networking_host: alwaysPrinted(text(), 'localhost'),
+      refresh_interval: alwaysPrinted(duration(), 60_000),
+      match_first_network: alwaysPrinted(bool(), true),
     },
   ),
   check: (value, report) => {

@@ -1,5 +1,5 @@
 // Services, tasks and nodes of a Docker swarm. Source: prometheus discovery/moby.
-import { address, always, duration, int, list, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, int, list, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl } from '../../../core/model/net/url.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { checkHttpClient, discoverySection, nameValues, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
@@ -14,11 +14,11 @@ const section = discoverySection('dockerswarm', {
   fields: withHttp(
     {},
     {
-      host: always(address()),
-      role: always(text()),
-      port: always(int(), 80),
-      filters: always(list(nameValues('moby.Filter'), '[]moby.Filter')),
-      refresh_interval: always(duration(), 60_000),
+      host: alwaysPrinted(address()),
+      role: alwaysPrinted(text()),
+      port: alwaysPrinted(int(), 80),
+      filters: alwaysPrinted(list(nameValues('moby.Filter'), '[]moby.Filter')),
+      refresh_interval: alwaysPrinted(duration(), 60_000),
     },
   ),
   check: (value, report) => {

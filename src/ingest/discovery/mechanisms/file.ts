@@ -7,7 +7,7 @@ import { hexOf, sha256 } from '../../../core/base/digests.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { isAbsent, isShortage } from '../../../core/base/file-errors.ts'
 import { limits } from '../../../core/base/limits.ts'
-import { always, duration, field, filePath, list } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, filePath, list } from '../../../core/schema/schema.ts'
 import { quote, withLabel } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { Timer } from '../../../core/ports/clock.ts'
@@ -22,7 +22,7 @@ const pattern = /^[^*]*(\*[^/]*)?\.(json|yml|yaml|JSON|YML|YAML)$/
 
 const section = discoverySection('file', {
   fields: {
-    files: always(
+    files: alwaysPrinted(
       list(
         filePath({
           check: (name) => (pattern.test(name) ? null : `path name ${quote(name)} is not valid for file discovery`),

@@ -1,6 +1,6 @@
 // Instances of Google Compute Engine. Source: prometheus discovery/gce.
 import { appendAll } from '../../../core/base/append-all.ts'
-import { always, duration, field, int, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, int, text } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { googleLogin } from '../../../core/cloud/google.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
@@ -11,11 +11,11 @@ import { fieldsOf, keyed, listed, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('gce', {
   fields: {
-    project: always(text()),
-    zone: always(text()),
+    project: alwaysPrinted(text()),
+    zone: alwaysPrinted(text()),
     filter: field(text()),
     refresh_interval: field(duration(), 60_000),
-    port: always(int(), 80),
+    port: alwaysPrinted(int(), 80),
     tag_separator: field(text(), ','),
   },
   check: (value, report) => {

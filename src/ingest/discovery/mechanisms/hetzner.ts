@@ -1,6 +1,6 @@
 // Servers of Hetzner: cloud servers, and dedicated ones (Robot). Source: prometheus discovery/hetzner.
 import { appendAll } from '../../../core/base/append-all.ts'
-import { always, duration, field, int, oneOf, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, int, oneOf, text } from '../../../core/schema/schema.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
 import { type Api, listIn, listOf } from '../../../core/cloud/api.ts'
@@ -14,9 +14,9 @@ const section = discoverySection('hetzner', {
   fields: withHttp(
     {},
     {
-      refresh_interval: always(duration(), 60_000),
-      port: always(int(), 80),
-      role: always(role),
+      refresh_interval: alwaysPrinted(duration(), 60_000),
+      port: alwaysPrinted(int(), 80),
+      role: alwaysPrinted(role),
       label_selector: field(text()),
     },
   ),

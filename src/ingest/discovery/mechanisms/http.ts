@@ -2,7 +2,7 @@
 // discovery/http.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
-import { address, always, duration, field } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, field } from '../../../core/schema/schema.ts'
 import { withLabel } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import { redactUrl } from '../../../core/model/net/url.ts'
@@ -12,7 +12,7 @@ import { refreshing } from '../refresh.ts'
 import { parseTargetGroups } from '../target-file.ts'
 
 const section = httpSection('http', {
-  fields: withHttp({}, { refresh_interval: field(duration(), 60_000), url: always(address()) }),
+  fields: withHttp({}, { refresh_interval: field(duration(), 60_000), url: alwaysPrinted(address()) }),
   check: (value, report) => {
     checkWebUrl(value.url, (message) => report('url', message))
   },

@@ -1,6 +1,6 @@
 // Servers of an IONOS data center. Source: prometheus discovery/ionos.
 import { appendAll } from '../../../core/base/append-all.ts'
-import { always, duration, int, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, int, text } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listIn, listOf } from '../../../core/cloud/api.ts'
@@ -10,8 +10,8 @@ import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.
 
 const section = httpSection('ionos', {
   fields: withHttp(
-    { datacenter_id: always(text()) },
-    { refresh_interval: always(duration(), 60_000), port: always(int(), 80) },
+    { datacenter_id: alwaysPrinted(text()) },
+    { refresh_interval: alwaysPrinted(duration(), 60_000), port: alwaysPrinted(int(), 80) },
   ),
   check: (value, report) => {
     if (value.datacenter_id === '') report('datacenter_id', "datacenter id can't be empty")

@@ -1,6 +1,6 @@
 // Instances of Linode and their addresses. Source: prometheus discovery/linode.
 import { appendAll } from '../../../core/base/append-all.ts'
-import { always, duration, field, int, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, int, text } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { type Api, listIn } from '../../../core/cloud/api.ts'
@@ -12,8 +12,8 @@ const section = httpSection('linode', {
   fields: withHttp(
     {},
     {
-      refresh_interval: always(duration(), 60_000),
-      port: always(int(), 80),
+      refresh_interval: alwaysPrinted(duration(), 60_000),
+      port: alwaysPrinted(int(), 80),
       tag_separator: field(text(), ','),
       region: field(text()),
     },

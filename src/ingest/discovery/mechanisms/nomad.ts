@@ -1,5 +1,5 @@
 // Services in Nomad's own registry. Source: prometheus discovery/nomad.
-import { address, always, bool, duration, field, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, bool, duration, field, text } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
@@ -9,12 +9,12 @@ import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('nomad', {
   fields: withHttp(
-    { allow_stale: always(bool(), true) },
+    { allow_stale: alwaysPrinted(bool(), true) },
     {
-      namespace: always(text(), 'default'),
-      refresh_interval: always(duration(), 60_000),
-      region: always(text(), 'global'),
-      server: always(address(), 'http://localhost:4646'),
+      namespace: alwaysPrinted(text(), 'default'),
+      refresh_interval: alwaysPrinted(duration(), 60_000),
+      region: alwaysPrinted(text(), 'global'),
+      server: alwaysPrinted(address(), 'http://localhost:4646'),
       tag_separator: field(text(), ','),
     },
   ),

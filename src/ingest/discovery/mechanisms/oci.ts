@@ -4,7 +4,7 @@
 //   compartments, recursively ─▶ instances, attachments of cards ─▶ cards until the primary one
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
-import { always, duration, field, filePath, int, list, secret, text } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, field, filePath, int, list, secret, text } from '../../../core/schema/schema.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import { formatFloatF } from '../../../core/model/number-text.ts'
@@ -26,10 +26,10 @@ const section = discoverySection('oci', {
       key_file: field(filePath()),
       key_passphrase: field(secret()),
       key_passphrase_file: field(filePath()),
-      region: always(text()),
+      region: alwaysPrinted(text()),
       compartments: field(list(text())),
     },
-    { port: always(int(), 80), refresh_interval: always(duration(), 60_000) },
+    { port: alwaysPrinted(int(), 80), refresh_interval: alwaysPrinted(duration(), 60_000) },
   ),
   check: (value, report) => {
     if (value.region === '') report('region', 'oci_sd: region is required')

@@ -1,6 +1,6 @@
 // Instances, hypervisors and load balancers of an OpenStack region. Source: prometheus discovery/openstack.
 import { tlsConfig, toTlsOptions } from '../../../core/schema/http-client.ts'
-import { address, always, bool, duration, field, int, oneOf, secret, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, bool, duration, field, int, oneOf, secret, text } from '../../../core/schema/schema.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import { type Cloud, openstackLogin } from '../../../core/cloud/openstack.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
@@ -12,21 +12,21 @@ const role = oneOf(['hypervisor', 'instance', 'loadbalancer'], (name) => `unknow
 
 const section = discoverySection('openstack', {
   fields: {
-    identity_endpoint: always(address()),
-    username: always(text()),
-    userid: always(text()),
-    password: always(secret()),
-    project_name: always(text()),
-    project_id: always(text()),
-    domain_name: always(text()),
-    domain_id: always(text()),
-    application_credential_name: always(text()),
-    application_credential_id: always(text()),
-    application_credential_secret: always(secret()),
-    role: always(role),
-    region: always(text()),
-    refresh_interval: always(duration(), 60_000),
-    port: always(int(), 80),
+    identity_endpoint: alwaysPrinted(address()),
+    username: alwaysPrinted(text()),
+    userid: alwaysPrinted(text()),
+    password: alwaysPrinted(secret()),
+    project_name: alwaysPrinted(text()),
+    project_id: alwaysPrinted(text()),
+    domain_name: alwaysPrinted(text()),
+    domain_id: alwaysPrinted(text()),
+    application_credential_name: alwaysPrinted(text()),
+    application_credential_id: alwaysPrinted(text()),
+    application_credential_secret: alwaysPrinted(secret()),
+    role: alwaysPrinted(role),
+    region: alwaysPrinted(text()),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+    port: alwaysPrinted(int(), 80),
     all_tenants: field(bool()),
     tls_config: field(tlsConfig),
     availability: field(text(), 'public'),

@@ -2,7 +2,7 @@
 // docs.outscale.com "ReadVms".
 import { signRequest } from '../../../core/base/aws/sigv4.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
-import { address, always, duration, field, filePath, int, secret, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, field, filePath, int, secret, text } from '../../../core/schema/schema.ts'
 import { tagged } from '../aws/calls.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages, listIn, withRetries } from '../../../core/cloud/api.ts'
@@ -14,12 +14,12 @@ const section = httpSection('outscale', {
   fields: withHttp(
     {
       endpoint: field(address()),
-      region: always(text(), 'eu-west-2'),
-      access_key: always(text()),
-      secret_key: always(secret()),
-      secret_key_file: always(filePath()),
+      region: alwaysPrinted(text(), 'eu-west-2'),
+      access_key: alwaysPrinted(text()),
+      secret_key: alwaysPrinted(secret()),
+      secret_key_file: alwaysPrinted(filePath()),
       refresh_interval: field(duration(), 60_000),
-      port: always(int(), 80),
+      port: alwaysPrinted(int(), 80),
     },
     {},
   ),

@@ -2,7 +2,7 @@
 // github.com/ovh/go-ovh.
 import { hexOf, sha1 } from '../../../core/base/digests.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { address, always, duration, secret, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, secret, text } from '../../../core/schema/schema.ts'
 import { cloudHttpClientOptions } from '../../../core/model/http-options.ts'
 import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
 import { redactUrl } from '../../../core/model/net/url.ts'
@@ -14,12 +14,12 @@ import { fieldsOf, merged, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('ovhcloud', {
   fields: {
-    endpoint: always(address(), 'ovh-eu'),
-    application_key: always(text()),
-    application_secret: always(secret()),
-    consumer_key: always(secret()),
-    refresh_interval: always(duration(), 60_000),
-    service: always(text()),
+    endpoint: alwaysPrinted(address(), 'ovh-eu'),
+    application_key: alwaysPrinted(text()),
+    application_secret: alwaysPrinted(secret()),
+    consumer_key: alwaysPrinted(secret()),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+    service: alwaysPrinted(text()),
   },
   check: (value, report) => {
     if (value.endpoint === '') report('endpoint', 'endpoint can not be empty')

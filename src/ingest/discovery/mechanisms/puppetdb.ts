@@ -1,7 +1,7 @@
 // The resources in the response to a PuppetDB query, each as a target. Source: prometheus discovery/puppetdb.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { parseJsonText } from '../../../core/base/text-file.ts'
-import { address, always, bool, duration, field, int, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, bool, duration, field, int, text } from '../../../core/schema/schema.ts'
 import { formatFloatG } from '../../../core/model/number-text.ts'
 import { checkWebUrl, httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
@@ -14,10 +14,10 @@ const section = httpSection('puppetdb', {
     {},
     {
       refresh_interval: field(duration(), 60_000),
-      url: always(address()),
-      query: always(text()),
-      include_parameters: always(bool()),
-      port: always(int(), 80),
+      url: alwaysPrinted(address()),
+      query: alwaysPrinted(text()),
+      include_parameters: alwaysPrinted(bool()),
+      port: alwaysPrinted(int(), 80),
     },
   ),
   check: (value, report) => {

@@ -2,7 +2,7 @@
 import { appendAll } from '../../../core/base/append-all.ts'
 import {
   address,
-  always,
+  alwaysPrinted,
   duration,
   field,
   filePath,
@@ -26,16 +26,16 @@ const aUuid = 'expected a UUID: xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx'
 const section = discoverySection('scaleway', {
   fields: withHttp(
     {
-      project_id: always(text()),
+      project_id: alwaysPrinted(text()),
       api_url: field(address(), 'https://api.scaleway.com'),
-      zone: always(text(), 'fr-par-1'),
-      access_key: always(text()),
-      secret_key: always(secret()),
-      secret_key_file: always(filePath()),
+      zone: alwaysPrinted(text(), 'fr-par-1'),
+      access_key: alwaysPrinted(text()),
+      secret_key: alwaysPrinted(secret()),
+      secret_key_file: alwaysPrinted(filePath()),
       name_filter: field(text()),
       tags_filter: field(list(text())),
     },
-    { refresh_interval: always(duration(), 60_000), port: always(int(), 80), role: always(role) },
+    { refresh_interval: alwaysPrinted(duration(), 60_000), port: alwaysPrinted(int(), 80), role: alwaysPrinted(role) },
   ),
   check: (value, report) => {
     if (value.role === '') report('role', 'role missing (one of: instance, baremetal)')

@@ -2,7 +2,7 @@
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { hasOptionalFile } from '../../../core/ports/disk.ts'
 import { decodeJsonText, decodeText } from '../../../core/base/text-file.ts'
-import { address, always, duration, field, int, secret, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, field, int, secret, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl, redactUrl } from '../../../core/model/net/url.ts'
 import type { HttpClientOptions } from '../../../core/model/http-options.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
@@ -16,7 +16,7 @@ const section = httpSection('stackit', {
   fields: withHttp(
     {},
     {
-      project: always(text()),
+      project: alwaysPrinted(text()),
       refresh_interval: field(duration(), 60_000),
       port: field(int(), 80),
       region: field(text(), 'eu01'),

@@ -1,12 +1,12 @@
 // `static_configs`: targets in the configuration itself.
-import { always, field, labelSet, list, struct, text, type ValueOf } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, field, labelSet, list, struct, text, type ValueOf } from '../../../core/schema/schema.ts'
 import { labelsFrom, labelsFromObject } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { DiscoverySection, OptionsOf } from '../section.ts'
 import type { Mechanism } from '../mechanism.ts'
 
 const group = struct('struct { Targets []string "yaml:\\"targets\\""; Labels model.LabelSet "yaml:\\"labels\\"" }', {
-  targets: always(list(text())),
+  targets: alwaysPrinted(list(text())),
   labels: field(labelSet()),
 })
 export type StaticGroup = ValueOf<typeof group>

@@ -1,6 +1,6 @@
 // Containers and compute nodes of Triton, from its Container Monitor. Source: prometheus discovery/triton.
 import { tlsConfig, toTlsOptions } from '../../../core/schema/http-client.ts'
-import { address, always, duration, field, int, list, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, field, int, list, text } from '../../../core/schema/schema.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
@@ -9,15 +9,15 @@ import { fieldsOf, listed, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('triton', {
   fields: {
-    account: always(text()),
-    role: always(text(), 'container'),
-    dns_suffix: always(text()),
-    endpoint: always(address()),
+    account: alwaysPrinted(text()),
+    role: alwaysPrinted(text(), 'container'),
+    dns_suffix: alwaysPrinted(text()),
+    endpoint: alwaysPrinted(address()),
     groups: field(list(text())),
-    port: always(int(), 9163),
+    port: alwaysPrinted(int(), 9163),
     refresh_interval: field(duration(), 60_000),
     tls_config: field(tlsConfig),
-    version: always(int(), 1),
+    version: alwaysPrinted(int(), 1),
   },
   check: (value, report) => {
     if (value.role !== 'container' && value.role !== 'cn') {

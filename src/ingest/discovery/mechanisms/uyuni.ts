@@ -1,6 +1,6 @@
 // Exporters on systems that Uyuni or SUSE Manager monitors, from its XML-RPC API. Source: prometheus discovery/uyuni.
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { address, always, duration, field, secret, text } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, field, secret, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl } from '../../../core/model/net/url.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import type { Api } from '../../../core/cloud/api.ts'
@@ -11,7 +11,7 @@ import { readXml, type Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('uyuni', {
   fields: withHttp(
-    { server: always(address()), username: always(text()), password: always(secret()) },
+    { server: alwaysPrinted(address()), username: alwaysPrinted(text()), password: alwaysPrinted(secret()) },
     {
       entitlement: field(text(), 'monitoring_entitled'),
       separator: field(text(), ','),

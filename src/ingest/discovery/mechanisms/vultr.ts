@@ -1,5 +1,5 @@
 // Instances of Vultr. Source: prometheus discovery/vultr.
-import { always, duration, int } from '../../../core/schema/schema.ts'
+import { alwaysPrinted, duration, int } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listIn } from '../../../core/cloud/api.ts'
@@ -8,7 +8,7 @@ import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('vultr', {
-  fields: withHttp({}, { refresh_interval: always(duration(), 60_000), port: always(int(), 80) }),
+  fields: withHttp({}, { refresh_interval: alwaysPrinted(duration(), 60_000), port: alwaysPrinted(int(), 80) }),
 })
 type VultrDiscovery = OptionsOf<typeof section>
 

@@ -7,7 +7,7 @@
 //          └── the connection is lost: targets are kept until all nodes have been read again
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { decodeJsonText, parseJsonText } from '../../../core/base/text-file.ts'
-import { address, always, duration, field, list, text, type Report } from '../../../core/schema/schema.ts'
+import { address, alwaysPrinted, duration, field, list, text, type Report } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
@@ -17,7 +17,11 @@ import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
 import { pause } from '../../../core/ports/pause.ts'
 import { nextWaitMs } from '../../../core/base/back-off.ts'
 
-const fields = { servers: always(list(address())), paths: always(list(text())), timeout: field(duration(), 10_000) }
+const fields = {
+  servers: alwaysPrinted(list(address())),
+  paths: alwaysPrinted(list(text())),
+  timeout: field(duration(), 10_000),
+}
 const check =
   (kind: string) =>
   (value: Readonly<{ servers: readonly string[]; paths: readonly string[] }>, report: Report): void => {

@@ -1,8 +1,8 @@
 // DingTalk, an extension of Promhive.
 import { hmacSha256 } from '../../../../core/base/digests.ts'
-import { always, bool, field, list, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
+import { alwaysPrinted, bool, field, list, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { bodyBytes, hook, post, secretOf } from '../exchange.ts'
+import { bodyBytes, webhookUrlOf, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, oneOfBoth, secretOrFile, templated, webhookFields } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
@@ -18,7 +18,7 @@ const section = struct(
     message: templated('dingtalk.default.message'),
     at_mobiles: field(list(text())),
     at_user_ids: field(list(text())),
-    at_all: always(bool()),
+    at_all: alwaysPrinted(bool()),
   },
   {
     check(value, report) {
@@ -40,7 +40,7 @@ const contentCodes = [40_035, 430_101, 430_102, 430_103, 430_104]
 /** @see https://open.dingtalk.com/document/robots/custom-robot-access */
 function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
-    const url = new URL(hook(options, deps))
+    const url = new URL(webhookUrlOf(options, deps))
     const secret = secretOf(options.secret, options.secret_file, deps.files, 'secret_file')
     if (secret !== '') {
       const timestamp = String(Math.floor(deps.clock.nowMs()))
@@ -50,8 +50,8 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
     }
     const namesOf = (templates: readonly string[]): string[] =>
       plain === null
-        ? templates.map((one) => texts.fill(one))
-        : templates.map((one) => texts.extra(one)).filter((name) => name !== '')
+        ? templates.map((one) => texts.required(one))
+        : templates.map((one) => texts.optional(one)).filter((name) => name !== '')
     const people = { atMobiles: namesOf(options.at_mobiles), atUserIds: namesOf(options.at_user_ids) }
     const at = { ...people, isAtAll: options.at_all }
     // DingTalk notifies only people who are also mentioned in the text
@@ -59,7 +59,7 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
     const fullMessage = (): object => {
       const title = truncate(texts.title(options.title), titleMax)
       const bodyOf = (text: string): object => ({ msgtype: 'markdown', markdown: { title, text: text + named }, at })
-      return bodyOf(texts.say(options.message, bodyBytes(20_000, bodyOf)))
+      return bodyOf(texts.body(options.message, bodyBytes(20_000, bodyOf)))
     }
     const json =
       plain === null
@@ -67,10 +67,11 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
         : { msgtype: 'text', text: { content: plain.text({ escape: unchanged }) + named }, at }
     const { errcode, errmsg } = jsonObject((await post(deps.client, { url: url.href, json }, signal)).text)
     if (errcode === 0) return
-    if (typeof errcode !== 'number') throw new SendFailure('the response of DingTalk has no error code', true)
+    if (typeof errcode !== 'number')
+      throw new SendFailure('the response of DingTalk has no error code', { retry: true })
     const why = `error response from DingTalk: ${String(errmsg)} (${errcode})`
-    if (limitCodes.includes(errcode)) throw new SendFailure(why, true, 'rateLimited')
-    if (errcode === busyCode) throw new SendFailure(why, true, 'serverError')
-    throw new SendFailure(why, false, 'clientError', { isContent: contentCodes.includes(errcode) })
+    if (limitCodes.includes(errcode)) throw new SendFailure(why, { retry: true, reason: 'rateLimited' })
+    if (errcode === busyCode) throw new SendFailure(why, { retry: true, reason: 'serverError' })
+    throw new SendFailure(why, { retry: false, reason: 'clientError', isContent: contentCodes.includes(errcode) })
   }
 }

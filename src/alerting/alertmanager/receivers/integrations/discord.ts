@@ -1,7 +1,7 @@
 // Discord. Source: alertmanager notify/discord.
 import { address, field, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { filled, hook, post } from '../exchange.ts'
+import { omitEmpty, webhookUrlOf, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown } from '../markup.ts'
@@ -27,15 +27,15 @@ const contentLimit = characters(2000)
 
 function fullMessage(options: DiscordOptions, { notification, texts }: Attempt): object {
   return {
-    content: texts.say(options.content, contentLimit),
+    content: texts.body(options.content, contentLimit),
     embeds: [
       {
         title: truncate(texts.title(options.title), 256),
-        description: texts.say(options.message, characters(4096)),
+        description: texts.body(options.message, characters(4096)),
         color: statusOf(notification.alerts) === 'firing' ? 0x992d22 : 0x2ecc71,
       },
     ],
-    ...filled({ username: options.username, avatar_url: options.avatar_url }),
+    ...omitEmpty({ username: options.username, avatar_url: options.avatar_url }),
   }
 }
 
@@ -46,6 +46,6 @@ function open(options: DiscordOptions, deps: IntegrationDependencies): Send {
       plain === null
         ? fullMessage(options, attempt)
         : { content: plain.text({ limit: contentLimit }), allowed_mentions: { parse: [] } }
-    await post(deps.client, { url: hook(options, deps), json }, signal)
+    await post(deps.client, { url: webhookUrlOf(options, deps), json }, signal)
   }
 }

@@ -3,7 +3,7 @@ import { PromhiveError } from '../../../../core/base/errors.ts'
 import { parseAddress } from '../../../../core/model/net/address.ts'
 import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../../core/schema/http-client.ts'
 import {
-  always,
+  alwaysPrinted,
   bool,
   field,
   map,
@@ -29,7 +29,7 @@ const threading = struct('email.ThreadingConfig', { enabled: field(bool()), thre
 const section = struct(
   'email.plain',
   {
-    send_resolved: always(bool(), false),
+    send_resolved: alwaysPrinted(bool(), false),
     to: field(text()),
     from: field(text()),
     hello: field(text()),
@@ -137,8 +137,8 @@ function threadHeaders({ threading }: EmailOptions, notification: Notification):
 
 /** The plain form has only the headers that every mail needs. */
 function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, sentAtMs: number): OutgoingMail {
-  const from = texts.fill(options.from)
-  const to = texts.fill(options.to)
+  const from = texts.required(options.from)
+  const to = texts.required(options.to)
   const written = {
     Subject: '{{ template "email.default.subject" . }}',
     To: options.to,
@@ -149,10 +149,14 @@ function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, 
     plain === null
       ? Object.entries(written).map(([name, value]) => [
           name,
-          name === 'Subject' ? texts.title(value) : texts.fill(value),
+          name === 'Subject' ? texts.title(value) : texts.required(value),
         ])
       : // a header `To` may be there to hide the recipients from each other
-        Object.entries({ Subject: plain.title, To: texts.extra(written.To) || 'undisclosed-recipients:;', From: from })
+        Object.entries({
+          Subject: plain.title,
+          To: texts.optional(written.To) || 'undisclosed-recipients:;',
+          From: from,
+        })
   return {
     from,
     to,
@@ -162,7 +166,7 @@ function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, 
       ...threadHeaders(options, notification),
     ],
     sentAtMs,
-    text: plain?.text() ?? texts.say(options.text),
+    text: plain?.text() ?? texts.body(options.text),
     html: plain === null ? texts.html(options.html) : '',
   }
 }
@@ -184,7 +188,7 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
       if (remaining !== null && recipients !== undefined) return recipients
       // only errors in the configuration are permanent; all others may pass
       const retry = !['BAD_REQUEST', 'CONFIG_INVALID', 'FORBIDDEN'].includes(thrown.code)
-      throw new SendFailure(thrown.message, retry, signal.aborted ? 'contextCanceled' : 'other', { isContent })
+      throw new SendFailure(thrown.message, { retry, reason: signal.aborted ? 'contextCanceled' : 'other', isContent })
     }
   }
 
@@ -196,7 +200,11 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
     if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')
     // `unsure`, because those who have the mail must get the end of its alerts, even if the others are never reached
     if (defer(deferred))
-      throw new SendFailure(`the mail server has deferred ${deferred.join(', ')}`, true, 'other', { unsure: true })
+      throw new SendFailure(`the mail server has deferred ${deferred.join(', ')}`, {
+        retry: true,
+        reason: 'other',
+        unsure: true,
+      })
     if (deferred.length > 0)
       logger.error({ deferred }, 'The mail server has deferred some of the recipients for an hour; giving up')
   }

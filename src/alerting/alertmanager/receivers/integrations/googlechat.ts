@@ -1,13 +1,13 @@
 // Google Chat, an extension of Promhive.
-import { always, bool, struct, type ValueOf } from '../../../../core/schema/schema.ts'
-import { bodyBytes, groupHash, hook, post } from '../exchange.ts'
+import { alwaysPrinted, bool, struct, type ValueOf } from '../../../../core/schema/schema.ts'
+import { bodyBytes, groupHash, webhookUrlOf, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { googleChatMarkup } from '../markup.ts'
 
 const section = struct(
   'googlechat.plain',
-  { ...webhookFields, message: templated('googlechat.default.message'), threading: always(bool(), true) },
+  { ...webhookFields, message: templated('googlechat.default.message'), threading: alwaysPrinted(bool(), true) },
   webhookGiven,
 )
 type GoogleChatOptions = ValueOf<typeof section>
@@ -17,12 +17,12 @@ export const googlechat: Integration<GoogleChatOptions> = { section, markup: goo
 /** @see https://developers.google.com/workspace/chat/quickstart/webhooks */
 function open(options: GoogleChatOptions, deps: IntegrationDependencies): Send {
   return async ({ notification, texts, plain, signal }) => {
-    const url = new URL(hook(options, deps))
+    const url = new URL(webhookUrlOf(options, deps))
     // all messages about a group are in one thread
     const thread = options.threading && { thread: { threadKey: groupHash(notification) } }
     if (options.threading) url.searchParams.set('messageReplyOption', 'REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD')
     const bodyOf = (text: string): object => ({ text, ...thread })
-    const json = bodyOf(plain?.text() ?? texts.say(options.message, bodyBytes(32_000, bodyOf)))
+    const json = bodyOf(plain?.text() ?? texts.body(options.message, bodyBytes(32_000, bodyOf)))
     await post(deps.client, { url: url.href, json }, signal)
   }
 }

@@ -1,6 +1,6 @@
 // incident.io. Source: alertmanager notify/incidentio.
 import {
-  always,
+  alwaysPrinted,
   field,
   filePath,
   goDuration,
@@ -22,12 +22,12 @@ import { utf8Length } from '../../../../core/base/bytes.ts'
 const section = struct(
   'incidentio.plain',
   {
-    ...commonFields(true),
-    url: always(webUrl()),
-    url_file: always(filePath()),
+    ...commonFields({ sendsResolvedByDefault: true }),
+    url: alwaysPrinted(webUrl()),
+    url_file: alwaysPrinted(filePath()),
     ...secretOrFile('alert_source_token'),
-    max_alerts: always(uint('uint64')),
-    timeout: always(goDuration()),
+    max_alerts: alwaysPrinted(uint('uint64')),
+    timeout: alwaysPrinted(goDuration()),
     metadata: field(map(text())),
   },
   {
@@ -72,22 +72,28 @@ function incidentDetails(_: number, body: string): string {
 
 function open(options: IncidentIoOptions, { client, files, logger }: IntegrationDependencies): Send {
   return async ({ notification, texts: all, plain, signal }) => {
-    const { truncated, cut } =
+    const { notification: truncated, truncatedAlerts } =
       plain === null
         ? firstAlerts(notification, options.max_alerts)
         : firstAlerts(plain.notification, Math.min(options.max_alerts || Infinity, plainAlertsMax))
-    const texts = all.about(truncated)
+    const texts = all.forAlertsOf(truncated)
     // the plain form keeps the metadata, by which incident.io may route the alert
     const valueOf = (template: string): string =>
-      plain === null ? texts.extra(template) : shortened(texts.extra(template))
+      plain === null ? texts.optional(template) : shortened(texts.optional(template))
     const written = Object.entries(options.metadata).sort(([a], [b]) => (a < b ? -1 : 1))
     const metadata =
       written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, valueOf(text)])) }
-    let body = webhookMessage(truncated, '1', cut, Infinity, metadata)
+    let body = webhookMessage({ notification: truncated, version: '1', truncatedAlerts, moreKeys: metadata })
     if (utf8Length(body) > incidentBytesMax) {
       const alerts = truncated.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
       const listing = (count: number): string =>
-        webhookMessage({ ...truncated, alerts }, '1', cut + alerts.length - count, count, metadata)
+        webhookMessage({
+          notification: { ...truncated, alerts },
+          version: '1',
+          truncatedAlerts: truncatedAlerts + alerts.length - count,
+          listedAlertsMax: count,
+          moreKeys: metadata,
+        })
       const listed = Math.max(
         1,
         mostThatFit(alerts.length - 1, (count) => utf8Length(listing(count)) <= incidentBytesMax),

@@ -4,7 +4,7 @@
 // If Jira refuses an issue's content, the notification is sent again in its "plain form", whose title and text use no
 // templates (../plain-form.ts). `Attempt.plain` is that form, and null in the first attempt.
 //
-// `texts` expands templates. If one fails, `fill` throws, `extra` gives '', and `say` and `title` give plain text.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import {
   anything,
   bool,
@@ -28,14 +28,18 @@ import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { jiraWikiMarkup, noMarkup } from '../markup.ts'
-import { fillStructure } from '../payload.ts'
+import { expandStructure } from '../payload.ts'
 import { addParagraph, codeUnits, cutToFit, type SizeLimit } from '../size-limit.ts'
 
 const jiraFieldStruct = struct('jira.plain', { template: field(text()), enable_update: field(optional(bool())) })
 type JiraField = ValueOf<typeof jiraFieldStruct>
 
 /** A template, or an object that also determines whether the text of existing issues is updated. */
-function jiraField(template: string): { schema: Schema<JiraField>; initial: () => JiraField; always: boolean } {
+function jiraField(template: string): {
+  schema: Schema<JiraField>
+  initial: () => JiraField
+  isAlwaysPrinted: boolean
+} {
   const initial: JiraField = Object.freeze({ template, enable_update: null })
   return {
     schema: {
@@ -47,7 +51,7 @@ function jiraField(template: string): { schema: Schema<JiraField>; initial: () =
       },
     },
     initial: () => initial,
-    always: false,
+    isAlwaysPrinted: false,
   }
 }
 
@@ -55,7 +59,7 @@ function jiraField(template: string): { schema: Schema<JiraField>; initial: () =
 const section = struct(
   'jira.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     api_url: field(webUrl()),
     api_type: field(text(), 'auto'),
     project: field(text()),
@@ -68,7 +72,7 @@ const section = struct(
     resolve_transition: field(text()),
     wont_fix_resolution: field(text()),
     reopen_duration: field(duration()),
-    fields: field(map(anything(true), 'map[string]interface {}')),
+    fields: field(map(anything({ keepsLargeIntegers: true }), 'map[string]interface {}')),
   },
   {
     check(value, report) {
@@ -137,7 +141,7 @@ const documentLimit: SizeLimit = {
 }
 
 /** Jira refuses a summary with a line break. */
-const summaryOf = (text: string): string => cutToFit(text.replace(/[\r\n]+/g, ' '), '', codeUnits(255), false)
+const summaryOf = (text: string): string => cutToFit(text.replace(/[\r\n]+/g, ' '), codeUnits(255))
 
 /** What identifies an issue, and whether it exists already. */
 type Target = Readonly<{ project: string; label: string; exists: boolean }>
@@ -151,18 +155,18 @@ function issueFields(
   const markup = isV3 ? noMarkup : jiraWikiMarkup
   const descriptionText =
     plain?.text({ escape: markup.escape }) ??
-    texts.withMarkup(markup).say(options.description.template, isV3 ? documentLimit : textLimit)
+    texts.withMarkup(markup).body(options.description.template, isV3 ? documentLimit : textLimit)
   const text = isV3 ? descriptionText.trim() : descriptionText
 
-  const priority = texts.extra(options.priority)
+  const priority = texts.optional(options.priority)
   // Jira refuses labels with spaces or over 255 characters. The plain form replaces the spaces, and drops long labels.
   const plainLabel = (template: string): string[] =>
-    /^\S{1,255}$/.exec(texts.extra(template).replace(/\s+/g, '_')) ?? []
-  const labels = plain === null ? options.labels.map((one) => texts.fill(one)) : options.labels.flatMap(plainLabel)
+    /^\S{1,255}$/.exec(texts.optional(template).replace(/\s+/g, '_')) ?? []
+  const labels = plain === null ? options.labels.map((one) => texts.required(one)) : options.labels.flatMap(plainLabel)
 
   const configuredFields = {
     ...(priority !== '' && { priority: { name: priority } }),
-    ...(fillStructure(options.fields, texts) as object),
+    ...(expandStructure(options.fields, texts) as object),
   }
   // A project may require any of these fields, so the plain form omits only those that Jira has refused.
   // `security` is always kept, because the issue would otherwise be visible to more people.
@@ -173,7 +177,7 @@ function issueFields(
   const fields: Record<string, unknown> = {
     ...(text !== '' &&
       (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),
-    issuetype: { name: texts.fill(options.issue_type) },
+    issuetype: { name: texts.required(options.issue_type) },
     labels: [...labels, label].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0)),
     project: { key: project },
     ...((!exists || options.summary.enable_update !== false) && {
@@ -212,7 +216,7 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
     try {
       return text === '' ? {} : (JSON.parse(text) as unknown)
     } catch {
-      throw new SendFailure(`cannot read Jira's answer: ${text.slice(0, 200)}`, false)
+      throw new SendFailure(`cannot read Jira's answer: ${text.slice(0, 200)}`, { retry: false })
     }
   }
 
@@ -229,7 +233,8 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
       transitions?: { id: string; name: string }[]
     }
     const found = transitions.find(({ name }) => name === wanted)
-    if (found === undefined) throw new SendFailure(`can't find transition ${wanted} for issue ${issue.key}`, false)
+    if (found === undefined)
+      throw new SendFailure(`can't find transition ${wanted} for issue ${issue.key}`, { retry: false })
     await callApi(attempt, 'POST', url, { transition: { id: found.id } })
   }
 
@@ -237,7 +242,7 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
     const { notification, texts } = attempt
     const firing = statusOf(notification.alerts) === 'firing'
     const label = `ALERT{${groupHash(notification)}}`
-    const project = texts.fill(options.project)
+    const project = texts.required(options.project)
     const search = { fields: ['status'], jql: query(options, project, label, firing), maxResults: 2 }
     const { issues = [] } = (await callApi(attempt, 'POST', searchUrl, search)) as { issues?: Issue[] }
     const issue = issues[0]

@@ -10,7 +10,7 @@ import {
   type Report,
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
-import { filled, jsonText, post, secretOf } from '../exchange.ts'
+import { omitEmpty, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'
 import { need, orPair, type ReceiverGlobals } from '../global.ts'
@@ -43,7 +43,7 @@ type MattermostAttachment = ValueOf<typeof attachment>
 const section = struct(
   'mattermost.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     ...secretOrFile('webhook_url', secretUrl()),
     channel: field(text()),
     username: templated('mattermost.default.username'),
@@ -100,24 +100,24 @@ const attachmentTextMax = 700_000
 const mattermostPriorities = ['urgent', 'important', 'standard']
 
 function mattermostAttachment(options: MattermostAttachment, texts: Texts): Record<string, unknown> {
-  return filled({
+  return omitEmpty({
     fallback: texts.title(options.fallback),
-    color: texts.extra(options.color),
-    pretext: texts.say(options.pretext),
-    text: texts.say(options.text, { max: attachmentTextMax, sizeOf: (text) => jsonText(text).length }),
-    author_name: texts.extra(options.author_name),
-    author_link: texts.extra(options.author_link),
-    author_icon: texts.extra(options.author_icon),
+    color: texts.optional(options.color),
+    pretext: texts.body(options.pretext),
+    text: texts.body(options.text, { max: attachmentTextMax, sizeOf: (text) => jsonText(text).length }),
+    author_name: texts.optional(options.author_name),
+    author_link: texts.optional(options.author_link),
+    author_icon: texts.optional(options.author_icon),
     title: texts.title(options.title),
-    title_link: texts.extra(options.title_link),
+    title_link: texts.optional(options.title_link),
     fields: options.fields.map(({ title, value, short }) => ({
-      ...filled({ title: texts.title(title), value: texts.say(value) }),
+      ...omitEmpty({ title: texts.title(title), value: texts.body(value) }),
       ...(short !== null && { short }),
     })),
-    thumb_url: texts.extra(options.thumb_url),
-    footer: texts.extra(options.footer),
-    footer_icon: texts.extra(options.footer_icon),
-    image_url: texts.extra(options.image_url),
+    thumb_url: texts.optional(options.thumb_url),
+    footer: texts.optional(options.footer),
+    footer_icon: texts.optional(options.footer_icon),
+    image_url: texts.optional(options.image_url),
   })
 }
 
@@ -126,9 +126,9 @@ function mattermostPriority(
   options: NonNullable<MattermostOptions['priority']>,
   texts: Texts,
 ): Record<string, unknown> {
-  const wanted = texts.extra(options.priority).toLowerCase()
+  const wanted = texts.optional(options.priority).toLowerCase()
   const priority = mattermostPriorities.includes(wanted) ? wanted : 'standard'
-  return filled({
+  return omitEmpty({
     priority,
     requested_ack: options.requested_ack && priority !== 'standard',
     persistent_notifications: options.persistent_notifications && priority === 'urgent',
@@ -139,14 +139,14 @@ function fullMessage(options: MattermostOptions, texts: Texts, channel: string):
   const own = options.attachments.map((one) => mattermostAttachment(one, texts))
   return {
     // without configured attachments, the text goes into the default attachment
-    text: own.length > 0 ? texts.say(options.text, characters(16_383)) : '',
+    text: own.length > 0 ? texts.body(options.text, characters(16_383)) : '',
     channel,
-    username: texts.extra(options.username),
-    icon_url: texts.extra(options.icon_url),
-    icon_emoji: texts.extra(options.icon_emoji),
+    username: texts.optional(options.username),
+    icon_url: texts.optional(options.icon_url),
+    icon_emoji: texts.optional(options.icon_emoji),
     attachments: own.length > 0 ? own : [mattermostAttachment(options, texts)],
-    type: texts.extra(options.type),
-    props: options.props === null || options.props.card === '' ? null : { card: texts.say(options.props.card) },
+    type: texts.optional(options.type),
+    props: options.props === null || options.props.card === '' ? null : { card: texts.body(options.props.card) },
     priority:
       options.priority === null || options.priority.priority === ''
         ? null
@@ -157,9 +157,9 @@ function fullMessage(options: MattermostOptions, texts: Texts, channel: string):
 function open(options: MattermostOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
     const url = secretOf(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
-    if (url === '') throw new SendFailure('webhook url missing', false, 'configError')
-    const channel = texts.fill(options.channel)
-    const json = filled(plain === null ? fullMessage(options, texts, channel) : { text: plain.text(), channel })
+    if (url === '') throw new SendFailure('webhook url missing', { retry: false, reason: 'configError' })
+    const channel = texts.required(options.channel)
+    const json = omitEmpty(plain === null ? fullMessage(options, texts, channel) : { text: plain.text(), channel })
     await post(client, { url, json }, signal, { prefix: `channel "${channel}": ` })
   }
 }

@@ -1,7 +1,7 @@
 // Microsoft Teams by connectors. Source: alertmanager notify/msteams.
 import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { hook } from '../exchange.ts'
+import { webhookUrlOf } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams, teamsMarkup } from '../teams-message.ts'
@@ -32,6 +32,6 @@ function open(options: MsTeamsOptions, deps: IntegrationDependencies): Send {
       text,
       themeColor: statusOf(notification.alerts) === 'firing' ? '8C1A1A' : '2DC72D',
     })
-    await sendToTeams(deps.client, hook(options, deps), options.text, card, attempt)
+    await sendToTeams(deps.client, webhookUrlOf(options, deps), options.text, card, attempt)
   }
 }

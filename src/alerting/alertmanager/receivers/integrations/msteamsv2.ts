@@ -1,7 +1,7 @@
 // Microsoft Teams by workflows. Source: alertmanager notify/msteamsv2.
 import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { hook } from '../exchange.ts'
+import { webhookUrlOf } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
@@ -45,6 +45,6 @@ function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {
       type: 'message',
       attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content: card(text) }],
     })
-    await sendToTeams(deps.client, hook(options, deps), options.text, message, attempt)
+    await sendToTeams(deps.client, webhookUrlOf(options, deps), options.text, message, attempt)
   }
 }

@@ -2,7 +2,7 @@
 import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'
-import { filled, groupHash, post, secretOf } from '../exchange.ts'
+import { omitEmpty, groupHash, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
@@ -34,7 +34,7 @@ const responder = struct(
 const section = struct(
   'opsgenie.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     ...secretOrFile('api_key'),
     api_url: field(webUrl()),
     message: templated('opsgenie.default.message'),
@@ -75,15 +75,20 @@ const commaSeparated = (text: string): string[] =>
 
 type Responder = Readonly<{ id?: unknown; name?: unknown; username?: unknown; type: string }>
 
-/** @param fill executes a template */
-function opsgenieResponders(options: OpsGenieOptions, fill: (template: string) => string): Responder[] {
+/** @param expand executes a template */
+function opsgenieResponders(options: OpsGenieOptions, expand: (template: string) => string): Responder[] {
   return options.responders.flatMap((one) => {
-    const responder = { id: fill(one.id), name: fill(one.name), username: fill(one.username), type: fill(one.type) }
+    const responder = {
+      id: expand(one.id),
+      name: expand(one.name),
+      username: expand(one.username),
+      type: expand(one.type),
+    }
     // a responder whose templates use missing labels is empty, and is left out
     if (Object.values(responder).every((value) => value === '')) return []
     if (responder.type === 'teams') return commaSeparated(responder.name).map((name) => ({ name, type: 'team' }))
     const { type, ...rest } = responder
-    return [{ ...filled(rest), type }]
+    return [{ ...omitEmpty(rest), type }]
   })
 }
 
@@ -91,20 +96,20 @@ const commonLabelsOf = (texts: Texts): [string, string][] =>
   [...(texts.data.fields.get('CommonLabels') as MapValue).entries] as [string, string][]
 
 function fullAlert(options: OpsGenieOptions, texts: Texts): Record<string, unknown> {
-  const own = Object.entries(options.details).map(([name, value]) => [name, texts.say(value)] as const)
+  const own = Object.entries(options.details).map(([name, value]) => [name, texts.body(value)] as const)
   const details = [...new Map([...commonLabelsOf(texts), ...own])].sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     message: truncate(texts.title(options.message), messageMax),
-    ...filled({ description: texts.say(options.description, characters(15_000)) }),
+    ...omitEmpty({ description: texts.body(options.description, characters(15_000)) }),
     details: Object.fromEntries(details),
-    source: texts.extra(options.source),
-    ...filled({
-      responders: opsgenieResponders(options, (template) => texts.fill(template)),
-      tags: commaSeparated(texts.extra(options.tags)),
-      note: texts.say(options.note, characters(25_000)),
-      priority: texts.extra(options.priority),
-      entity: texts.extra(options.entity),
-      actions: commaSeparated(texts.extra(options.actions)),
+    source: texts.optional(options.source),
+    ...omitEmpty({
+      responders: opsgenieResponders(options, (template) => texts.required(template)),
+      tags: commaSeparated(texts.optional(options.tags)),
+      note: texts.body(options.note, characters(25_000)),
+      priority: texts.optional(options.priority),
+      entity: texts.optional(options.entity),
+      actions: commaSeparated(texts.optional(options.actions)),
     }),
   }
 }
@@ -115,24 +120,24 @@ function plainAlert(options: OpsGenieOptions, texts: Texts, plain: PlainForm): R
     responderTypes.includes(type.toLowerCase()) && (id ?? name ?? username) !== undefined
   const labels = commonLabelsOf(texts).map(([name, value]) => [shortened(name), shortened(value)] as const)
   const listed = mostThatFit(labels.length, (count) => labels.slice(0, count).flat().join('').length <= 8000)
-  return filled({
+  return omitEmpty({
     message: truncate(plain.title, messageMax),
     description: plain.text(),
     details: Object.fromEntries(labels.slice(0, listed)),
     source: plainSource,
-    responders: opsgenieResponders(options, (template) => texts.extra(template)).filter(isValid),
-    tags: commaSeparated(texts.extra(options.tags))
+    responders: opsgenieResponders(options, (template) => texts.optional(template)).filter(isValid),
+    tags: commaSeparated(texts.optional(options.tags))
       .filter((tag) => tag.length <= 50)
       .slice(0, 20),
     priority: texts.oneOf(options.priority, ['P1', 'P2', 'P3', 'P4', 'P5']),
-    entity: shortened(texts.extra(options.entity)),
+    entity: shortened(texts.optional(options.entity)),
   })
 }
 
 function open(options: OpsGenieOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, plain, signal }) => {
     const alias = groupHash(notification)
-    const key = texts.fill(secretOf(options.api_key, options.api_key_file, files, 'api_key_file')).trim()
+    const key = texts.required(secretOf(options.api_key, options.api_key_file, files, 'api_key_file')).trim()
     const send = (method: 'POST' | 'PUT', path: string, json: object): Promise<unknown> =>
       post(
         client,
@@ -141,14 +146,14 @@ function open(options: OpsGenieOptions, { client, files }: IntegrationDependenci
       )
     if (statusOf(notification.alerts) === 'resolved') {
       await send('POST', `/${alias}/close?identifierType=alias`, {
-        source: plain === null ? texts.extra(options.source) : plainSource,
+        source: plain === null ? texts.optional(options.source) : plainSource,
       })
       return
     }
     const alert = plain === null ? fullAlert(options, texts) : plainAlert(options, texts, plain)
     await send('POST', '', { alias, ...alert })
     if (!options.update_alerts) return
-    await send('PUT', `/${alias}/message?identifierType=alias`, filled({ message: alert['message'] }))
-    await send('PUT', `/${alias}/description?identifierType=alias`, filled({ description: alert['description'] }))
+    await send('PUT', `/${alias}/message?identifierType=alias`, omitEmpty({ message: alert['message'] }))
+    await send('PUT', `/${alias}/description?identifierType=alias`, omitEmpty({ description: alert['description'] }))
   }
 }

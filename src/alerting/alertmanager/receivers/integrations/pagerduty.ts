@@ -1,7 +1,7 @@
 // PagerDuty. Source: alertmanager notify/pagerduty.
 import {
   address,
-  always,
+  alwaysPrinted,
   anything,
   field,
   goDuration,
@@ -14,13 +14,13 @@ import {
 } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
-import { filled, groupHash, jsonText, post, secretOf } from '../exchange.ts'
+import { omitEmpty, groupHash, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, isGiven, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { type PlainForm, shortened } from '../plain-form.ts'
-import { fillStructure } from '../payload.ts'
+import { expandStructure } from '../payload.ts'
 import { moreAlerts, mostThatFit, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 import { utf8Length } from '../../../../core/base/bytes.ts'
@@ -35,14 +35,14 @@ const defaultDetails = {
 const section = struct(
   'pagerduty.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     ...secretOrFile('service_key'),
     ...secretOrFile('routing_key'),
     url: field(webUrl()),
     client: templated('pagerduty.default.client'),
     client_url: templated('pagerduty.default.clientURL', address()),
     description: field(text(), '{{ template "pagerduty.default.description" .}}'),
-    details: field(map(anything(true), 'map[string]interface {}')),
+    details: field(map(anything({ keepsLargeIntegers: true }), 'map[string]interface {}')),
     images: field(
       list(
         struct('pagerduty.PagerdutyImage', { src: field(text()), alt: field(text()), href: field(text()) }),
@@ -60,7 +60,7 @@ const section = struct(
     class: field(text()),
     component: field(text()),
     group: field(text()),
-    timeout: always(goDuration()),
+    timeout: alwaysPrinted(goDuration()),
   },
   {
     check(value, report) {
@@ -120,15 +120,19 @@ function open(options: PagerDutyOptions, { client, files }: IntegrationDependenc
   const isV1 = !options.service_key.isEmpty || options.service_key_file !== ''
   const keyName = isV1 ? 'service_key' : 'routing_key'
   return async ({ notification, texts, plain, signal }) => {
-    const key = texts.fill(secretOf(options[keyName], options[`${keyName}_file`], files, `${keyName}_file`))
-    if (key === '') throw new SendFailure(`${isV1 ? 'service' : 'routing'} key cannot be empty`, false, 'configError')
+    const key = texts.required(secretOf(options[keyName], options[`${keyName}_file`], files, `${keyName}_file`))
+    if (key === '')
+      throw new SendFailure(`${isV1 ? 'service' : 'routing'} key cannot be empty`, {
+        retry: false,
+        reason: 'configError',
+      })
     const event: Event = {
       key,
       action: statusOf(notification.alerts) === 'resolved' ? 'resolve' : 'trigger',
       hash: groupHash(notification),
       summary: plain?.title ?? truncate(texts.title(options.description), 1024),
-      client: plain === null ? texts.extra(options.client) : 'Alertmanager',
-      clientUrl: plain?.link ?? texts.extra(options.client_url),
+      client: plain === null ? texts.optional(options.client) : 'Alertmanager',
+      clientUrl: plain?.link ?? texts.optional(options.client_url),
     }
     const message = isV1 ? messageV1(event) : messageV2(event, options, texts, plain)
     const body =
@@ -142,7 +146,7 @@ function open(options: PagerDutyOptions, { client, files }: IntegrationDependenc
 
 /** @param total the number of alerts, of which the details list as many as fit */
 function fittingBody(message: Message, options: PagerDutyOptions, texts: Texts, total: number): string {
-  const detailsOf = (from: Texts) => fillStructure(options.details, from) as Record<string, unknown>
+  const detailsOf = (from: Texts) => expandStructure(options.details, from) as Record<string, unknown>
   const fits = (json: string): boolean => utf8Length(json) <= pagerdutyBytesMax
   const whole = jsonText(message(detailsOf(texts)))
   if (fits(whole)) return whole
@@ -154,10 +158,10 @@ function fittingBody(message: Message, options: PagerDutyOptions, texts: Texts, 
 
 function messageV1({ key, action, hash, summary, client, clientUrl }: Event): Message {
   return (details) => ({
-    ...filled({ service_key: key, incident_key: hash, event_type: action, description: summary }),
+    ...omitEmpty({ service_key: key, incident_key: hash, event_type: action, description: summary }),
     event_action: '',
     payload: null,
-    ...(action === 'trigger' && filled({ client, client_url: clientUrl })),
+    ...(action === 'trigger' && omitEmpty({ client, client_url: clientUrl })),
     details,
   })
 }
@@ -165,20 +169,24 @@ function messageV1({ key, action, hash, summary, client, clientUrl }: Event): Me
 function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain: PlainForm | null): Message {
   // the plain form keeps the fields by which PagerDuty may route an event
   const valueOf = (template: string): string =>
-    plain === null ? texts.extra(template) : shortened(texts.extra(template)).trim()
+    plain === null ? texts.optional(template) : shortened(texts.optional(template)).trim()
   const payload = {
     summary: event.summary,
     // PagerDuty refuses an event without a source or a severity
     source: valueOf(options.source) || 'Alertmanager',
     severity: texts.oneOf(options.severity, severities) ?? 'error',
-    ...filled({ class: valueOf(options.class), component: valueOf(options.component), group: valueOf(options.group) }),
+    ...omitEmpty({
+      class: valueOf(options.class),
+      component: valueOf(options.component),
+      group: valueOf(options.group),
+    }),
   }
   const images = options.images.map(({ src, alt, href }) => ({
-    src: texts.extra(src),
-    alt: texts.extra(alt),
-    href: texts.extra(href),
+    src: texts.optional(src),
+    alt: texts.optional(alt),
+    href: texts.optional(href),
   }))
-  const links = options.links.map(({ href, text }) => ({ href: texts.extra(href), text: texts.extra(text) }))
+  const links = options.links.map(({ href, text }) => ({ href: texts.optional(href), text: texts.optional(text) }))
   const attached = plain === null && {
     images: images.filter(({ src }) => src !== ''),
     links: links.filter(({ href }) => href !== ''),
@@ -188,6 +196,6 @@ function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain:
     dedup_key: event.hash,
     event_action: event.action,
     payload: { ...payload, custom_details: details },
-    ...filled({ client: event.client, client_url: event.clientUrl, ...attached }),
+    ...omitEmpty({ client: event.client, client_url: event.clientUrl, ...attached }),
   })
 }

@@ -14,7 +14,7 @@ export const pushoverUrl = 'https://api.pushover.net/1/messages.json'
 const section = struct(
   'pushover.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     ...secretOrFile('user_key'),
     ...secretOrFile('token'),
     title: templated('pushover.default.title'),
@@ -46,26 +46,26 @@ const messageLimit = characters(1024)
 const seconds = (ms: number): string => String(Math.trunc(ms / 1000))
 
 function fullParameters(options: PushoverOptions, texts: Texts): Record<string, string> {
-  const message = texts.fit(options.message, messageLimit, options.html ? 'html' : 'text').text.trim()
+  const message = texts.fittedBody(options.message, messageLimit, options.html ? 'html' : 'text').text.trim()
   return {
-    device: texts.extra(options.device),
+    device: texts.optional(options.device),
     expire: seconds(options.expire),
     ...(options.html && { html: '1' }),
     message: message === '' ? '(no details)' : message, // Pushover rejects empty messages
     ...(options.monospace && { monospace: '1' }),
-    priority: texts.extra(options.priority),
+    priority: texts.optional(options.priority),
     retry: seconds(options.retry),
-    sound: texts.extra(options.sound),
+    sound: texts.optional(options.sound),
     title: truncate(texts.title(options.title), 250),
     ...(options.ttl >= 1000 && { ttl: seconds(options.ttl) }),
-    url: truncate(texts.extra(options.url), 512),
-    url_title: truncate(texts.extra(options.url_title), 100),
+    url: truncate(texts.optional(options.url), 512),
+    url_title: truncate(texts.optional(options.url_title), 100),
   }
 }
 
 /** Keeps the devices and the urgency, within what Pushover allows. */
 function plainParameters(options: PushoverOptions, texts: Texts, plain: PlainForm): Record<string, string> {
-  const devices = texts.extra(options.device).split(',')
+  const devices = texts.optional(options.device).split(',')
   const defaultPriority = statusOf(plain.notification.alerts) === 'firing' ? '2' : '0'
   return {
     device: devices.filter((name) => /^[\w-]{1,25}$/.test(name)).join(','),
@@ -81,8 +81,8 @@ function open(options: PushoverOptions, { client, files }: IntegrationDependenci
   return async ({ texts, plain, signal }) => {
     const parameters = Object.entries({
       ...(plain === null ? fullParameters(options, texts) : plainParameters(options, texts, plain)),
-      token: texts.fill(secretOf(options.token, options.token_file, files, 'token_file')),
-      user: texts.fill(secretOf(options.user_key, options.user_key_file, files, 'user_key_file')),
+      token: texts.required(secretOf(options.token, options.token_file, files, 'token_file')),
+      user: texts.required(secretOf(options.user_key, options.user_key_file, files, 'user_key_file')),
     }).sort(([a], [b]) => (a < b ? -1 : 1))
     const query = parameters.map(([name, value]) => `${name}=${escapeQuery(value)}`).join('&')
     await post(client, { url: `${pushoverUrl}?${query}`, headers: { 'Content-Type': 'text/plain' } }, signal)

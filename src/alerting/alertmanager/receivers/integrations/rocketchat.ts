@@ -1,7 +1,7 @@
 // Rocket.Chat. Source: alertmanager notify/rocketchat.
 import {
   address,
-  always,
+  alwaysPrinted,
   bool,
   field,
   list,
@@ -12,7 +12,7 @@ import {
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { filled, post, secretOf } from '../exchange.ts'
+import { omitEmpty, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
@@ -43,7 +43,7 @@ const rocketchatAction = struct('rocketchat.RocketchatAttachmentAction', {
 const section = struct(
   'rocketchat.plain',
   {
-    ...commonFields(false),
+    ...commonFields({ sendsResolvedByDefault: false }),
     api_url: field(webUrl()),
     ...secretOrFile('token_id'),
     ...secretOrFile('token'),
@@ -54,12 +54,12 @@ const section = struct(
     text: templated('rocketchat.default.text'),
     message_text: field(text()),
     fields: field(list(rocketchatField, '[]*rocketchat.RocketchatAttachmentField')),
-    short_fields: always(bool()),
+    short_fields: alwaysPrinted(bool()),
     emoji: templated('rocketchat.default.emoji'),
     icon_url: templated('rocketchat.default.iconurl', address()),
     image_url: field(address()),
     thumb_url: field(address()),
-    link_names: always(bool()),
+    link_names: alwaysPrinted(bool()),
     actions: field(list(rocketchatAction, '[]*rocketchat.RocketchatAttachmentAction')),
   },
   {
@@ -86,36 +86,36 @@ const titleMax = 1024
 const messageMax = 5000
 
 function fullMessage(options: RocketchatOptions, texts: Texts): Record<string, unknown> {
-  const attachment = filled({
+  const attachment = omitEmpty({
     title: truncate(texts.title(options.title), titleMax),
-    title_link: texts.extra(options.title_link),
-    text: texts.say(options.text),
-    image_url: texts.extra(options.image_url),
-    thumb_url: texts.extra(options.thumb_url),
-    color: texts.extra(options.color),
+    title_link: texts.optional(options.title_link),
+    text: texts.body(options.text),
+    image_url: texts.optional(options.image_url),
+    thumb_url: texts.optional(options.thumb_url),
+    color: texts.optional(options.color),
     fields: options.fields.map(({ title, value, short }) => ({
       short: short ?? options.short_fields,
-      ...filled({ title: texts.title(title), value: texts.say(value) }),
+      ...omitEmpty({ title: texts.title(title), value: texts.body(value) }),
     })),
     actions: options.actions.map(({ text, url, msg }) => ({
-      ...filled({ type: 'button', text: texts.title(text), url: texts.extra(url) }),
+      ...omitEmpty({ type: 'button', text: texts.title(text), url: texts.optional(url) }),
       is_webview: false,
-      ...filled({ msg: texts.say(msg) }),
+      ...omitEmpty({ msg: texts.body(msg) }),
       msg_in_chat_window: false,
     })),
   })
   return {
-    text: texts.say(options.message_text, codeUnits(messageMax)),
-    emoji: texts.extra(options.emoji),
-    avatar: texts.extra(options.icon_url),
+    text: texts.body(options.message_text, codeUnits(messageMax)),
+    emoji: texts.optional(options.emoji),
+    avatar: texts.optional(options.icon_url),
     attachments: [attachment],
   }
 }
 
 function open(options: RocketchatOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
-    const channel = texts.fill(options.channel)
-    const json = filled({ channel, ...(plain === null ? fullMessage(options, texts) : { text: plain.text() }) })
+    const channel = texts.required(options.channel)
+    const json = omitEmpty({ channel, ...(plain === null ? fullMessage(options, texts) : { text: plain.text() }) })
     const headers = {
       'X-Auth-Token': secretOf(options.token, options.token_file, files, 'token_file'),
       'X-User-Id': secretOf(options.token_id, options.token_id_file, files, 'token_id_file'),
@@ -127,6 +127,6 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     if (reply['success'] === true) return
     const isRefusal = typeof reply['success'] === 'boolean' || typeof reply['error'] === 'string'
     const why = isRefusal ? `error response from Rocketchat: ${String(reply['error'])}` : 'the answer is not JSON'
-    throw new SendFailure(prefix + why, !isRefusal, 'clientError', { isContent: isRefusal })
+    throw new SendFailure(prefix + why, { retry: !isRefusal, reason: 'clientError', isContent: isRefusal })
   }
 }

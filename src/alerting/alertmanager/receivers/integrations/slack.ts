@@ -2,7 +2,7 @@
 import { Secret } from '../../../../core/base/secret.ts'
 import {
   address,
-  always,
+  alwaysPrinted,
   bool,
   field,
   goDuration,
@@ -15,7 +15,7 @@ import {
 } from '../../../../core/schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
 import { type ReceiverResponse, jsonObject } from '../response.ts'
-import { accept, requestedWaitMs, bearer, exchange, filled, secretOf } from '../exchange.ts'
+import { accept, requestedWaitMs, bearer, exchange, omitEmpty, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import {
   atMostOne,
@@ -68,7 +68,7 @@ const slackAction = struct(
 const section = struct(
   'slack.plain',
   {
-    ...commonFields(false),
+    ...commonFields({ sendsResolvedByDefault: false }),
     ...secretOrFile('api_url', secretUrl()),
     ...secretOrFile('app_token'),
     app_url: field(webUrl()),
@@ -81,7 +81,7 @@ const section = struct(
     text: templated('slack.default.text'),
     message_text: field(text()),
     fields: field(list(attachmentField('Slack'), '[]*slack.SlackField')),
-    short_fields: always(bool()),
+    short_fields: alwaysPrinted(bool()),
     footer: templated('slack.default.footer'),
     fallback: templated('slack.default.fallback'),
     callback_id: templated('slack.default.callbackid'),
@@ -89,12 +89,12 @@ const section = struct(
     icon_url: templated('slack.default.iconurl', address()),
     image_url: field(address()),
     thumb_url: field(address()),
-    link_names: always(bool()),
+    link_names: alwaysPrinted(bool()),
     mrkdwn_in: field(list(text())),
     actions: field(list(slackAction, '[]*slack.SlackAction')),
-    update_message: always(bool()),
-    post_updates_to_thread: always(bool()),
-    timeout: always(goDuration()),
+    update_message: alwaysPrinted(bool()),
+    post_updates_to_thread: alwaysPrinted(bool()),
+    timeout: alwaysPrinted(goDuration()),
   },
   {
     check(value, report) {
@@ -150,46 +150,46 @@ const attachmentTextLimit = bytes(8000)
 
 function slackAttachment(options: SlackOptions, texts: Texts): Record<string, unknown> {
   const fields = options.fields.map(({ title, value, short }) => ({
-    ...filled({ title: texts.title(title), value: texts.say(value) }),
+    ...omitEmpty({ title: texts.title(title), value: texts.body(value) }),
     short: short ?? options.short_fields,
   }))
   const actions = options.actions.map((action) =>
-    filled({
-      type: texts.extra(action.type),
+    omitEmpty({
+      type: texts.optional(action.type),
       text: texts.title(action.text),
-      url: texts.extra(action.url),
-      style: texts.extra(action.style),
-      name: texts.extra(action.name),
-      value: texts.extra(action.value),
+      url: texts.optional(action.url),
+      style: texts.optional(action.style),
+      name: texts.optional(action.name),
+      value: texts.optional(action.value),
       confirm:
         action.confirm === null
           ? null
-          : filled({
+          : omitEmpty({
               text: texts.title(action.confirm.text),
               title: texts.title(action.confirm.title),
-              ok_text: texts.extra(action.confirm.ok_text),
-              dismiss_text: texts.extra(action.confirm.dismiss_text),
+              ok_text: texts.optional(action.confirm.ok_text),
+              dismiss_text: texts.optional(action.confirm.dismiss_text),
             }),
     }),
   )
   return {
-    ...filled({
+    ...omitEmpty({
       title: truncate(texts.title(options.title), titleMax),
-      title_link: texts.extra(options.title_link),
-      pretext: texts.say(options.pretext),
+      title_link: texts.optional(options.title_link),
+      pretext: texts.body(options.pretext),
     }),
-    text: texts.say(options.text, attachmentTextLimit),
+    text: texts.body(options.text, attachmentTextLimit),
     fallback: texts.title(options.fallback),
-    callback_id: texts.extra(options.callback_id),
-    ...filled({
+    callback_id: texts.optional(options.callback_id),
+    ...omitEmpty({
       fields,
       actions,
-      image_url: texts.extra(options.image_url),
-      thumb_url: texts.extra(options.thumb_url),
+      image_url: texts.optional(options.image_url),
+      thumb_url: texts.optional(options.thumb_url),
     }),
-    footer: texts.extra(options.footer),
-    ...filled({
-      color: texts.extra(options.color),
+    footer: texts.optional(options.footer),
+    ...omitEmpty({
+      color: texts.optional(options.color),
       mrkdwn_in: options.mrkdwn_in.length === 0 ? ['fallback', 'pretext', 'text'] : options.mrkdwn_in,
     }),
   }
@@ -197,13 +197,13 @@ function slackAttachment(options: SlackOptions, texts: Texts): Record<string, un
 
 function fullMessage(options: SlackOptions, texts: Texts): Record<string, unknown> {
   return {
-    ...filled({
-      username: texts.extra(options.username),
-      icon_emoji: texts.extra(options.icon_emoji),
-      icon_url: texts.extra(options.icon_url),
+    ...omitEmpty({
+      username: texts.optional(options.username),
+      icon_emoji: texts.optional(options.icon_emoji),
+      icon_url: texts.optional(options.icon_url),
       link_names: options.link_names,
       // chat.update refuses a longer text, and chat.postMessage cuts it
-      text: texts.say(options.message_text, characters(options.update_message ? 4000 : 40_000)),
+      text: texts.body(options.message_text, characters(options.update_message ? 4000 : 40_000)),
     }),
     attachments: [slackAttachment(options, texts)],
   }
@@ -273,7 +273,7 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
         )
       }
     }
-    const channel = texts.fill(options.channel)
+    const channel = texts.required(options.channel)
     const place = await send(address, channel === '' ? {} : { channel })
     return isFollowed && place !== null ? { ...notification.data, ...place, ...newForm } : undefined
   }
@@ -281,10 +281,10 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
 
 function refusal(error: string, message: string, response: ReceiverResponse): SendFailure {
   const waitMs = requestedWaitMs(response)
-  if (/^rate_?limited$/.test(error)) return new SendFailure(message, true, 'rateLimited', { waitMs })
-  if (temporaryErrors.includes(error)) return new SendFailure(message, true, 'serverError', { waitMs })
-  if (lostMessageErrors.includes(error)) return new LostMessage(message, false, 'clientError')
-  return new SendFailure(message, false, 'clientError', { isContent: contentErrors.includes(error) })
+  if (/^rate_?limited$/.test(error)) return new SendFailure(message, { retry: true, reason: 'rateLimited', waitMs })
+  if (temporaryErrors.includes(error)) return new SendFailure(message, { retry: true, reason: 'serverError', waitMs })
+  if (lostMessageErrors.includes(error)) return new LostMessage(message, { retry: false, reason: 'clientError' })
+  return new SendFailure(message, { retry: false, reason: 'clientError', isContent: contentErrors.includes(error) })
 }
 
 /**
@@ -299,7 +299,10 @@ function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData |
   }
   const reply = jsonObject(text)
   if (reply['ok'] === undefined && reply['error'] === undefined) {
-    throw new SendFailure(`${prefix}could not unmarshal JSON response "${text.slice(0, 2_000)}"`, true, 'clientError')
+    throw new SendFailure(`${prefix}could not unmarshal JSON response "${text.slice(0, 2_000)}"`, {
+      retry: true,
+      reason: 'clientError',
+    })
   }
   if (reply['ok'] !== true) {
     const error = String(reply['error'])

@@ -2,13 +2,13 @@
 import { messageOf } from '../../../../core/base/errors.ts'
 import { hexOf, sha256 } from '../../../../core/base/digests.ts'
 import { escapeQuery } from '../../../../core/base/escapes.ts'
-import { address, always, bool, field, map, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
+import { address, alwaysPrinted, bool, field, map, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { sigv4Config, toSigV4Options } from '../../../../core/schema/sigv4.ts'
 import { AwsAccount } from '../../../../core/cloud/aws.ts'
 import { Api } from '../../../../core/cloud/api.ts'
 import { defaultTlsOptions, orEnvironmentProxy, type HttpClientOptions } from '../../../../core/model/http-options.ts'
 import type { Notification } from '../../notification.ts'
-import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'
+import { accept, exchange, omitEmpty, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
@@ -19,9 +19,9 @@ import { utf8Length } from '../../../../core/base/bytes.ts'
 const section = struct(
   'sns.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     api_url: field(address()),
-    sigv4: always(sigv4Config),
+    sigv4: alwaysPrinted(sigv4Config),
     topic_arn: field(text()),
     phone_number: field(text()),
     target_arn: field(text()),
@@ -93,7 +93,7 @@ type Attribute = readonly [name: string, value: string]
 /** The plain form keeps the valid attributes, because subscriptions may filter by them. */
 function validAttributes(options: SnsOptions, texts: Texts): Attribute[] {
   const all = Object.entries(options.attributes).map(
-    ([name, value]) => [texts.extra(name), texts.extra(value)] as const,
+    ([name, value]) => [texts.optional(name), texts.optional(value)] as const,
   )
   const isName = (name: string): boolean => name.length <= 256 && /^(?!aws\.|amazon\.)[\w-]+(?:\.[\w-]+)*$/i.test(name)
   return [...new Map(all.filter(([name, value]) => isName(name) && value !== '' && value.length <= 1024))]
@@ -103,26 +103,28 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
   const account = AwsAccount.forSigning(toSigV4Options(options.sigv4), { clock, disk: files, environment })
 
   return async ({ notification, texts, plain, signal }) => {
-    const endpoint = texts.fill(options.api_url)
-    const topic = texts.fill(options.topic_arn)
+    const endpoint = texts.required(options.api_url)
+    const topic = texts.required(options.topic_arn)
     const attributes: Attribute[] =
       plain === null
-        ? Object.entries(options.attributes).map(([name, value]) => [texts.fill(name), texts.say(value)])
+        ? Object.entries(options.attributes).map(([name, value]) => [texts.required(name), texts.body(value)])
         : validAttributes(options, texts)
     const marked = [...attributes, ['truncated', 'true'] as const]
     // text messages have room for 1600 bytes, everything else for 256 KB including the attributes
     const attributeBytes = utf8Length(marked.map(([name, value]) => `${name}String${value}`).join(''))
     const limit = bytes(options.phone_number === '' ? 256 * 1024 - attributeBytes : 1600)
     const { text: message, shortened } =
-      plain === null ? texts.fit(options.message, limit, 'text') : { text: plain.text({ limit }), shortened: 'no' }
+      plain === null
+        ? texts.fittedBody(options.message, limit, 'text')
+        : { text: plain.text({ limit }), shortened: 'no' }
     const named = shortened === 'no' ? attributes : marked
     const values: Record<string, unknown> = {
       Action: 'Publish',
       Message: message,
-      ...filled({
-        PhoneNumber: texts.fill(options.phone_number),
+      ...omitEmpty({
+        PhoneNumber: texts.required(options.phone_number),
         Subject: subjectOf(plain?.title ?? texts.title(options.subject)),
-        TargetArn: texts.fill(options.target_arn),
+        TargetArn: texts.required(options.target_arn),
         TopicArn: topic,
       }),
       Version: '2010-03-31',
@@ -145,7 +147,7 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
       return { url, headers: await account.sign(api, 'sns', { method: 'POST', url, headers, body }) }
     }
     const request = await signed().catch((thrown: unknown) => {
-      throw new SendFailure(`cannot log in to AWS: ${messageOf(thrown)}`, true, 'authError')
+      throw new SendFailure(`cannot log in to AWS: ${messageOf(thrown)}`, { retry: true, reason: 'authError' })
     })
     const response = await exchange(client, { ...request, body }, signal)
     if (response.status === 401 || response.status === 403) account.forget()

@@ -1,6 +1,6 @@
 // Telegram. Source: alertmanager notify/telegram.
 import {
-  always,
+  alwaysPrinted,
   bool,
   field,
   filePath,
@@ -12,7 +12,7 @@ import {
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { contentStatuses, exchange, filled, reasonOf, secretOf } from '../exchange.ts'
+import { contentStatuses, exchange, omitEmpty, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
@@ -23,8 +23,8 @@ import { utf8Length } from '../../../../core/base/bytes.ts'
 const section = struct(
   'telegram.plain',
   {
-    ...commonFields(true),
-    api_url: always(webUrl()),
+    ...commonFields({ sendsResolvedByDefault: true }),
+    api_url: alwaysPrinted(webUrl()),
     ...secretOrFile('bot_token'),
     chat_id: field(int('int64')),
     chat_id_file: field(filePath()),
@@ -32,7 +32,7 @@ const section = struct(
     message: templated('telegram.default.message'),
     disable_notifications: field(bool()),
     parse_mode: field(text(), 'HTML'),
-    timeout: always(goDuration()),
+    timeout: alwaysPrinted(goDuration()),
   },
   {
     check(value, report) {
@@ -87,10 +87,10 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
     const configured =
       options.chat_id === 0 ? secretOf('', options.chat_id_file, files, 'chat_id_file') : String(options.chat_id)
     if (!/^-?\d+$/.test(configured))
-      throw new SendFailure(`cannot read chat_id_file: "${configured.slice(0, 50)}" is not a number`, true)
+      throw new SendFailure(`cannot read chat_id_file: "${configured.slice(0, 50)}" is not a number`, { retry: true })
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`
     const send = async (text: string, mode: string, chat = configured): Promise<void> => {
-      const json = filled({
+      const json = omitEmpty({
         chat_id: chat,
         disable_notification: options.disable_notifications ? 'true' : '',
         disable_web_page_preview: 'true',
@@ -111,7 +111,9 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       const code = typeof reply['error_code'] === 'number' ? reply['error_code'] : response.status
       const why = `telegram: ${String(reply['description'] ?? `unexpected status code ${response.status}`)} (${code})`
       const isContent = contentStatuses.includes(code) && !wrongDestination.test(why)
-      throw new SendFailure(why, true, reasonOf(code), {
+      throw new SendFailure(why, {
+        retry: true,
+        reason: reasonOf(code),
         waitMs: typeof seconds === 'number' ? seconds * 1000 : 0,
         isContent,
       })
@@ -122,7 +124,7 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       text,
       shortened,
       isFallback = false,
-    } = texts.fit(options.message, isHtml ? htmlLimit : textLimit, isHtml ? 'html' : 'text')
+    } = texts.fittedBody(options.message, isHtml ? htmlLimit : textLimit, isHtml ? 'html' : 'text')
     try {
       // Telegram would refuse Markdown whose markup was cut, and the unescaped punctuation of plain text
       await send(text, (shortened === 'cut' || isFallback) && !isHtml ? '' : options.parse_mode)
@@ -130,7 +132,7 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       // One unpaired underscore in a label is enough for this. Unlike the plain form, the text without formatting still
       // has the annotations
       if (!(thrown instanceof SendFailure) || !/can't parse entities/i.test(thrown.message)) throw thrown
-      await send(texts.say(options.message, textLimit), '')
+      await send(texts.body(options.message, textLimit), '')
       texts.fallBack({ reason: 'refused', message: thrown.message })
     }
   }

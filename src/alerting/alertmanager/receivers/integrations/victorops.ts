@@ -1,5 +1,5 @@
 // VictorOps. Source: alertmanager notify/victorops.
-import { always, field, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
+import { alwaysPrinted, field, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
 import { groupHash, post, secretOf } from '../exchange.ts'
@@ -22,14 +22,14 @@ const victoropsFixed = [
 const section = struct(
   'victorops.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     ...secretOrFile('api_key'),
-    api_url: always(webUrl()),
-    routing_key: always(text()),
-    message_type: always(text(), 'CRITICAL'),
-    state_message: always(text(), '{{ template "victorops.default.state_message" . }}'),
-    entity_display_name: always(text(), '{{ template "victorops.default.entity_display_name" . }}'),
-    monitoring_tool: always(text(), '{{ template "victorops.default.monitoring_tool" . }}'),
+    api_url: alwaysPrinted(webUrl()),
+    routing_key: alwaysPrinted(text()),
+    message_type: alwaysPrinted(text(), 'CRITICAL'),
+    state_message: alwaysPrinted(text(), '{{ template "victorops.default.state_message" . }}'),
+    entity_display_name: alwaysPrinted(text(), '{{ template "victorops.default.entity_display_name" . }}'),
+    monitoring_tool: alwaysPrinted(text(), '{{ template "victorops.default.monitoring_tool" . }}'),
     custom_fields: field(map(text())),
   },
   {
@@ -59,24 +59,28 @@ function inherit(entry: VictorOpsOptions, global: ReceiverGlobals, report: Repor
 function open(options: VictorOpsOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, plain, signal }) => {
     const key = secretOf(options.api_key, options.api_key_file, files, 'api_key_file')
-    const url = `${options.api_url}${encodeURI(`${key}/${texts.fill(options.routing_key)}`).replace(/[?#]/g, encodeURIComponent)}`
-    const type = texts.extra(options.message_type)
+    const url = `${options.api_url}${encodeURI(`${key}/${texts.required(options.routing_key)}`).replace(/[?#]/g, encodeURIComponent)}`
+    const type = texts.optional(options.message_type)
     const isResolved = statusOf(notification.alerts) === 'resolved'
     const custom = Object.entries(plain === null ? options.custom_fields : {}).map(([name, value]) => [
       name,
-      texts.say(value),
+      texts.body(value),
     ])
     const message: Record<string, unknown> = {
       entity_display_name: plain?.title ?? texts.title(options.entity_display_name),
       entity_id: groupHash(notification),
       message_type: isResolved ? 'RECOVERY' : ['INFO', 'WARNING', 'CRITICAL'].includes(type) ? type : 'CRITICAL',
-      monitoring_tool: plain === null ? texts.extra(options.monitoring_tool) : 'Alertmanager',
-      state_message: plain?.text() ?? texts.say(options.state_message, characters(20_480)),
+      monitoring_tool: plain === null ? texts.optional(options.monitoring_tool) : 'Alertmanager',
+      state_message: plain?.text() ?? texts.body(options.state_message, characters(20_480)),
       ...Object.fromEntries(custom),
     }
     const json = Object.fromEntries(Object.entries(message).sort(([a], [b]) => (a < b ? -1 : 1)))
     const { result, message: why } = jsonObject((await post(client, { url, json }, signal)).errorBody)
     if (result === 'failure')
-      throw new SendFailure(`error response from VictorOps: ${String(why)}`, false, 'clientError', { isContent: true })
+      throw new SendFailure(`error response from VictorOps: ${String(why)}`, {
+        retry: false,
+        reason: 'clientError',
+        isContent: true,
+      })
   }
 }

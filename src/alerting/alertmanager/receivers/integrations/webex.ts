@@ -1,7 +1,7 @@
 // Sends notifications to a Webex room: as Markdown, or as plain text (`plain`) if that message was refused.
 // Source: alertmanager notify/webex.
-import { always, field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
-import { filled, post } from '../exchange.ts'
+import { alwaysPrinted, field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
+import { omitEmpty, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
@@ -11,10 +11,10 @@ import { bytes } from '../size-limit.ts'
 const section = struct(
   'webex.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     api_url: field(webUrl()),
     message: templated('webex.default.message'),
-    room_id: always(text()),
+    room_id: alwaysPrinted(text()),
   },
   {
     check(value, report) {
@@ -40,9 +40,9 @@ function open(options: WebexOptions, { client }: IntegrationDependencies): Send 
     // Webex accepts messages of up to 7,439 bytes
     const content =
       plain === null
-        ? { markdown: texts.say(options.message, bytes(7439)) }
+        ? { markdown: texts.body(options.message, bytes(7439)) }
         : { text: plain.text({ escape: withoutMentions }) }
-    const json = { ...content, ...filled({ roomId: texts.fill(options.room_id) }) }
+    const json = { ...content, ...omitEmpty({ roomId: texts.required(options.room_id) }) }
     // 423: the room is locked for a moment
     await post(client, { url: options.api_url, json }, signal, { temporary: [408, 423] })
   }

@@ -1,6 +1,6 @@
 // Webhooks: the notification as JSON, or a custom payload. Source: alertmanager notify/webhook.
 import {
-  always,
+  alwaysPrinted,
   anything,
   field,
   filePath,
@@ -15,17 +15,17 @@ import { jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, oneOfBoth, secretUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { fillStructure } from '../payload.ts'
+import { expandStructure } from '../payload.ts'
 
 const section = struct(
   'webhook.plain',
   {
-    ...commonFields(true),
+    ...commonFields({ sendsResolvedByDefault: true }),
     url: field(secretUrl({ templates: true })),
-    url_file: always(filePath()),
-    max_alerts: always(uint('uint64')),
-    timeout: always(goDuration()),
-    payload: field(anything(true)),
+    url_file: alwaysPrinted(filePath()),
+    max_alerts: alwaysPrinted(uint('uint64')),
+    timeout: alwaysPrinted(goDuration()),
+    payload: field(anything({ keepsLargeIntegers: true })),
   },
   { check: (value, report) => oneOfBoth(value, report, 'url', 'url_file') },
 )
@@ -33,41 +33,52 @@ type WebhookOptions = ValueOf<typeof section>
 
 export const webhook: Integration<WebhookOptions> = { section, hasPlainForm: false, open }
 
-/**
- * The body for webhooks: the templates' data and three more keys.
- * @param cut number of omitted alerts
- * @param listedMax maximum number of alerts in the body
- */
-export function webhookMessage(
-  notification: Notification,
-  version: string,
-  cut: number,
-  listedMax = Infinity,
-  more: object = {},
-): string {
+type WebhookMessage = Readonly<{
+  notification: Notification
+  /** The version of the body's format. */
+  version: string
+  /** The number of alerts that the body leaves out. */
+  truncatedAlerts: number
+  /** The body lists at most this many alerts. By default it lists all. */
+  listedAlertsMax?: number
+  moreKeys?: object
+}>
+
+/** The body for webhooks: the templates' data and three more keys. */
+export function webhookMessage(message: WebhookMessage): string {
+  const { notification, version, truncatedAlerts, listedAlertsMax = Infinity, moreKeys } = message
   return jsonText({
-    ...plainData(notification, listedMax),
+    ...plainData(notification, listedAlertsMax),
     version,
     groupKey: notification.groupKey,
-    truncatedAlerts: cut,
-    ...more,
+    truncatedAlerts,
+    ...moreKeys,
   })
 }
 
-/** The notification with at most `max` alerts; 0 for all. */
-export function firstAlerts(notification: Notification, max: number): { truncated: Notification; cut: number } {
-  const cut = max === 0 ? 0 : Math.max(0, notification.alerts.length - max)
-  return { truncated: cut === 0 ? notification : { ...notification, alerts: notification.alerts.slice(0, max) }, cut }
+/** The notification with at most `max` alerts, or with all if that is 0, and the number of those that it leaves out. */
+export function firstAlerts(
+  whole: Notification,
+  max: number,
+): Pick<WebhookMessage, 'notification' | 'truncatedAlerts'> {
+  if (max === 0 || whole.alerts.length <= max) return { notification: whole, truncatedAlerts: 0 }
+  return { notification: { ...whole, alerts: whole.alerts.slice(0, max) }, truncatedAlerts: whole.alerts.length - max }
 }
 
 function open(options: WebhookOptions, { client, files }: IntegrationDependencies): Send {
-  return async ({ notification, texts: all, signal }) => {
-    const { truncated, cut } = firstAlerts(notification, options.max_alerts)
-    const texts = all.about(truncated)
+  return async (attempt) => {
+    const { notification, truncatedAlerts } = firstAlerts(attempt.notification, options.max_alerts)
+    const texts = attempt.texts.forAlertsOf(notification)
     const body =
-      options.payload === null ? webhookMessage(truncated, '4', cut) : jsonText(fillStructure(options.payload, texts))
-    const url = texts.fill(secretOf(options.url, options.url_file, files, 'url_file'))
-    if (url === '') throw new SendFailure('webhook URL is empty after templating', false, 'configError')
-    await post(client, { url, body, timeoutMs: options.timeout }, signal, { temporary: [] })
+      options.payload === null
+        ? webhookMessage({ notification, version: '4', truncatedAlerts })
+        : jsonText(expandStructure(options.payload, texts))
+
+    const url = texts.required(secretOf(options.url, options.url_file, files, 'url_file'))
+    if (url === '')
+      throw new SendFailure('webhook URL is empty after templating', { retry: false, reason: 'configError' })
+
+    // As in Alertmanager, no status of 4xx but 429 is retried
+    await post(client, { url, body, timeoutMs: options.timeout }, attempt.signal, { temporary: [] })
   }
 }

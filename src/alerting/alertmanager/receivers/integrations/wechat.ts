@@ -5,7 +5,7 @@ import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { quote } from '../../../../core/model/labels.ts'
 import { jsonObject } from '../response.ts'
-import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
+import { exchange, omitEmpty, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
@@ -15,7 +15,7 @@ import { bytes } from '../size-limit.ts'
 const section = struct(
   'wechat.plain',
   {
-    ...commonFields(false),
+    ...commonFields({ sendsResolvedByDefault: false }),
     ...secretOrFile('api_secret'),
     corp_id: field(text()),
     message: templated('wechat.default.message'),
@@ -63,7 +63,8 @@ const tokenMs = 2 * 3_600_000
 
 /** WeChat reports its own errors with status 200, so any other status may be temporary. */
 function checkStatus(status: number): void {
-  if (status !== 200) throw new SendFailure(`unexpected status code ${status}`, true, reasonOf(status))
+  if (status !== 200)
+    throw new SendFailure(`unexpected status code ${status}`, { retry: true, reason: reasonOf(status) })
 }
 
 const busyCode = -1
@@ -76,9 +77,9 @@ const contentCodes: readonly unknown[] = [44_004, 45_002]
 
 /** Throws for errors that pass by themselves, which a request for a token may have too. */
 function checkTemporary({ errcode, errmsg }: Readonly<Record<string, unknown>>): void {
-  if (errcode === undefined) throw new SendFailure('the answer is not JSON', true)
-  if (errcode === busyCode) throw new SendFailure(String(errmsg), true, 'serverError')
-  if (limitCodes.includes(errcode)) throw new SendFailure(String(errmsg), true, 'rateLimited')
+  if (errcode === undefined) throw new SendFailure('the answer is not JSON', { retry: true })
+  if (errcode === busyCode) throw new SendFailure(String(errmsg), { retry: true, reason: 'serverError' })
+  if (limitCodes.includes(errcode)) throw new SendFailure(String(errmsg), { retry: true, reason: 'rateLimited' })
 }
 
 function open(options: WechatOptions, { client, clock, files }: IntegrationDependencies): Send {
@@ -86,15 +87,15 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
   let tokenAtMs = 0
 
   const refresh = async ({ texts, signal }: Attempt): Promise<void> => {
-    const secret = texts.fill(secretOf(options.api_secret, options.api_secret_file, files, 'api_secret_file'))
-    const query = `corpid=${escapeQuery(texts.fill(options.corp_id))}&corpsecret=${escapeQuery(secret)}`
+    const secret = texts.required(secretOf(options.api_secret, options.api_secret_file, files, 'api_secret_file'))
+    const query = `corpid=${escapeQuery(texts.required(options.corp_id))}&corpsecret=${escapeQuery(secret)}`
     const response = await exchange(client, { method: 'GET', url: `${options.api_url}gettoken?${query}` }, signal)
     checkStatus(response.status)
     const reply = jsonObject(response.text)
     const given = reply['access_token']
     if (typeof given !== 'string' || given === '') {
       checkTemporary(reply)
-      throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, false)
+      throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, { retry: false })
     }
     token = given
     tokenAtMs = clock.monotonicMs()
@@ -103,15 +104,15 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
   return async (attempt) => {
     const { texts, plain, signal } = attempt
     if (token === '' || clock.monotonicMs() - tokenAtMs > tokenMs) await refresh(attempt)
-    const content = { content: plain?.text({ limit: textLimit }) ?? texts.say(options.message, textLimit) }
+    const content = { content: plain?.text({ limit: textLimit }) ?? texts.body(options.message, textLimit) }
     const isMarkdown = plain === null && options.message_type === 'markdown'
     const json = {
       text: isMarkdown ? { content: '' } : content,
-      ...filled({
-        touser: texts.fill(options.to_user),
-        toparty: texts.fill(options.to_party),
-        totag: texts.fill(options.to_tag),
-        agentid: texts.fill(options.agent_id),
+      ...omitEmpty({
+        touser: texts.required(options.to_user),
+        toparty: texts.required(options.to_party),
+        totag: texts.required(options.to_tag),
+        agentid: texts.required(options.agent_id),
       }),
       safe: '0',
       msgtype: isMarkdown ? 'markdown' : 'text',
@@ -130,6 +131,10 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
     const isExpired = tokenCodes.includes(errcode)
     // the next attempt requests a new token
     if (isExpired) token = ''
-    throw new SendFailure(String(errmsg), isExpired, 'other', { isContent: contentCodes.includes(errcode) })
+    throw new SendFailure(String(errmsg), {
+      retry: isExpired,
+      reason: 'other',
+      isContent: contentCodes.includes(errcode),
+    })
   }
 }
