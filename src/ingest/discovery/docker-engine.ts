@@ -1,12 +1,19 @@
 // The API of Docker's engine, for containers and for swarms. Source: prometheus discovery/moby.
 import { defaultHttpClientOptions, type HttpClientOptions } from '../../core/model/http-options.ts'
 import { listOf, type Api } from '../../core/cloud/api.ts'
-import { fieldsOf, keyed, type Meta } from './meta-labels.ts'
+import { keyed, type Meta } from './meta-labels.ts'
 
 type Host = Readonly<{ host: string; http: HttpClientOptions }>
 export type Filters = readonly Readonly<{ name: string; values: readonly string[] }>[]
 
-type Network = Readonly<{ Id: string; Labels?: Readonly<Record<string, string>> | null }>
+type Network = Readonly<{
+  Id: string
+  Labels?: Readonly<Record<string, string>> | null
+  Name?: string
+  Scope?: string
+  Internal?: boolean
+  Ingress?: boolean
+}>
 
 /** `http_config` applies only to http and https. A socket or tcp:// has no options. */
 export function engineHttp({ host, http }: Host): HttpClientOptions {
@@ -44,7 +51,11 @@ export class DockerEngine {
       networks.map((network) => [
         network.Id,
         {
-          ...fieldsOf(network, 'Id Name Scope Internal=false Ingress=false', 'network_'),
+          network_id: network.Id,
+          network_name: network.Name,
+          network_scope: network.Scope,
+          network_internal: network.Internal ?? false,
+          network_ingress: network.Ingress ?? false,
           ...keyed('network_label_', network.Labels),
         },
       ]),

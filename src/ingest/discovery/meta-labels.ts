@@ -26,45 +26,6 @@ export function keyed(start: string, values: Readonly<Record<string, string | nu
   return Object.fromEntries(Object.entries(values ?? {}).map(([key, value]) => [start + sanitized(key), value]))
 }
 
-type Field = Readonly<{ path: readonly string[]; label: string; missing: string }>
-const parsed = new Map<string, readonly Field[]>()
-
-/** `KmsKeyId` → `kms_key_id`, `MultiAZ` → `multi_az` */
-export function snakeCase(name: string): string {
-  return name
-    .replace(/([a-z0-9])([A-Z])/g, '$1_$2')
-    .replace(/([A-Z])([A-Z][a-z])/g, '$1_$2')
-    .toLowerCase()
-}
-
-/** See `fieldsOf`. Each text is parsed once, because it is used for every target. */
-export function readNames(names: string): readonly Field[] {
-  const fields =
-    parsed.get(names) ??
-    Array.from(names.matchAll(/([^\s:=]+)(?::([^\s=]+))?(?:=(\S+))?/g), ([, from, to, missing = '']) => {
-      const path = from!.split('.')
-      return { path, label: to ?? path.map(snakeCase).join('_'), missing }
-    })
-  parsed.set(names, fields)
-  return fields
-}
-
-/**
- * Labels for fields of a response, such as `vmState image.id:image_id memory=0`: the label `vm_state` has the value of
- * the field `vmState`. A dot leads into a nested object, a colon precedes a label name that can't be derived, and an
- * equals sign the value for a missing field.
- */
-export function fieldsOf(response: object, names: string, start = ''): Meta {
-  const valueAt = (path: readonly string[]): unknown =>
-    path.reduce<unknown>(
-      (value, key) => (value as Readonly<Record<string, unknown>> | null | undefined)?.[key],
-      response,
-    )
-  return Object.fromEntries(
-    readNames(names).map(({ path, label, missing }) => [start + label, (valueAt(path) ?? missing) as Meta[string]]),
-  )
-}
-
 /**
  * Joins items as `,a,b,`: with a separator on both sides, a regular expression finds each item in any position. Returns
  * '' for no items.

@@ -1,12 +1,17 @@
-// Converts elements of a response to labels. The labels' names are derived from those in the API: `DBName` is
-// `db_name`.
-import { readNames, type Meta } from '../meta-labels.ts'
+// Converts elements of a response in XML to labels.
+import type { Meta } from '../meta-labels.ts'
 import type { Xml } from '../../../core/cloud/xml.ts'
 
-/** Labels for the elements with these names, as in `fieldsOf`. */
-export function metaOf(element: Xml, names: string, start = ''): Meta {
+/** For each label, the name of the element that has its value, or the path to that element. */
+export type Elements = Readonly<Record<string, string | readonly string[]>>
+
+/** The values of these children of `parent`. The name of each label begins with `prefix`. */
+export function metaOf(parent: Xml, elements: Elements, prefix = ''): Meta {
   return Object.fromEntries(
-    readNames(names).map(({ path, label }) => [start + label, withoutFraction(element.get(...path).text)]),
+    Object.entries(elements).map(([label, path]) => {
+      const element = typeof path === 'string' ? parent.get(path) : parent.get(...path)
+      return [prefix + label, withoutFraction(element.text)]
+    }),
   )
 }
 

@@ -8,7 +8,7 @@ import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, wit
 import { type Api, listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels } from '../meta-labels.ts'
+import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const methods = ['OAuth', 'ManagedIdentity', 'SDK', 'WorkloadIdentity']
 
@@ -61,7 +61,11 @@ type Machine = Readonly<{
   properties?: Readonly<{
     networkProfile?: Readonly<{ networkInterfaces?: readonly Readonly<{ id: string }>[] }>
     instanceView?: Readonly<{ statuses?: readonly Readonly<{ code?: string }>[] }>
+    osProfile?: Readonly<{ computerName?: string }> | null
+    storageProfile?: Readonly<{ osDisk?: Readonly<{ osType?: string }> | null }> | null
+    hardwareProfile?: Readonly<{ vmSize?: string }> | null
   }>
+  location?: string
 }>
 type Nic = Readonly<{
   properties?: Readonly<{
@@ -77,8 +81,15 @@ type Nic = Readonly<{
 type ScaleSet = Readonly<{ id: string; name: string; properties?: Readonly<{ orchestrationMode?: string }> }>
 type Page<T> = Readonly<{ value?: readonly T[]; nextLink?: string }>
 
-const ofMachines = `
-  id name location properties.osProfile.computerName:computer_name properties.storageProfile.osDisk.osType:os_type properties.hardwareProfile.vmSize:size`
+const machineMeta = (vm: Machine): Meta => ({
+  machine_id: vm.id,
+  machine_name: vm.name,
+  machine_location: vm.location,
+  machine_computer_name: vm.properties?.osProfile?.computerName,
+  machine_os_type: vm.properties?.storageProfile?.osDisk?.osType,
+  machine_size: vm.properties?.hardwareProfile?.vmSize,
+})
+
 const computeVersion = '2024-07-01'
 const networkVersion = '2024-05-01'
 /** The older version of the API that has interfaces of machines in scale sets. */
@@ -211,21 +222,15 @@ async function targetOf(
     if (!nic.properties.primary || nic.properties.ipConfigurations?.[0] === undefined) continue
     const address = ip?.privateIPAddress
     if (address === undefined) throw new PromhiveError('DISCOVERY', `unable to find a private IP for VM ${vm.name}`)
-    return targetLabels(
-      '__meta_azure_',
-      hostPort(address, port),
-      fieldsOf(vm, ofMachines, 'machine_'),
-      keyed('machine_tag_', vm.tags),
-      {
-        subscription_id: subscriptionId,
-        tenant_id: tenantId,
-        machine_resource_group: /\/resourceGroups\/([^/]+)/i.exec(vm.id)?.[1],
-        machine_scale_set: scaleSet,
-        machine_state: stateOf(vm) || states.get(vm.id.toLowerCase()),
-        machine_private_ip: address,
-        machine_public_ip: ip?.publicIPAddress?.properties?.ipAddress,
-      },
-    )
+    return targetLabels('__meta_azure_', hostPort(address, port), machineMeta(vm), keyed('machine_tag_', vm.tags), {
+      subscription_id: subscriptionId,
+      tenant_id: tenantId,
+      machine_resource_group: /\/resourceGroups\/([^/]+)/i.exec(vm.id)?.[1],
+      machine_scale_set: scaleSet,
+      machine_state: stateOf(vm) || states.get(vm.id.toLowerCase()),
+      machine_private_ip: address,
+      machine_public_ip: ip?.publicIPAddress?.properties?.ipAddress,
+    })
   }
   return null
 }

@@ -14,7 +14,7 @@ import type { Timer } from '../../../core/ports/clock.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
 import type { HttpClient } from '../../../core/ports/http.ts'
 import { pause } from '../../../core/ports/pause.ts'
 
@@ -74,12 +74,16 @@ type Entry = Readonly<{
     Address?: string
     Meta?: Readonly<Record<string, string>> | null
     TaggedAddresses?: Readonly<Record<string, string>> | null
+    Node?: string
   }>
   Service?: Readonly<{
     Address?: string
     Port?: number
     Tags?: readonly string[] | null
     Meta?: Readonly<Record<string, string>> | null
+    Namespace?: string
+    Partition?: string
+    ID?: string
   }>
   Checks?: readonly Readonly<{ CheckID?: string; Status?: string }>[] | null
 }>
@@ -312,8 +316,13 @@ function targetOf({ Node: node = {}, Service: service = {}, Checks }: Entry, sep
     prefix,
     hostPort(service.Address || node.Address || '', port),
     {
-      ...fieldsOf(node, 'Address Node'),
-      ...fieldsOf(service, 'Namespace Partition Address:service_address Port:service_port=0 ID:service_id'),
+      address: node.Address,
+      node: node.Node,
+      namespace: service.Namespace,
+      partition: service.Partition,
+      service_address: service.Address,
+      service_port: service.Port ?? 0,
+      service_id: service.ID,
       tags: listed(service.Tags, separator) || separator + separator,
       health: health(Checks ?? []),
     },

@@ -7,7 +7,7 @@ import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, wit
 import { type Api, listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['droplets', 'databases'], (name) => `unknown DigitalOcean SD role ${quote(name)}`)
 
@@ -48,20 +48,55 @@ type Droplet = Readonly<{
   features?: readonly string[] | null
   tags?: readonly string[] | null
   networks?: Readonly<{ v4?: readonly Address[] | null; v6?: readonly Address[] | null }> | null
+  id?: number
+  name?: string
+  image?: Readonly<{ slug?: string; name?: string }> | null
+  region?: Readonly<{ slug?: string }> | null
+  size_slug?: string
+  status?: string
+  vpc_uuid?: string
 }>
 type Database = Readonly<{
   tags?: readonly string[] | null
   connection?: Readonly<{ host?: string }> | null
   private_connection?: Readonly<{ host?: string }> | null
+  id?: string
+  name?: string
+  engine?: string
+  version?: string
+  status?: string
+  region?: string
+  size?: string
+  num_nodes?: number
 }>
 type Page = Readonly<{ links?: Readonly<{ pages?: Readonly<{ next?: string }> | null }> | null }>
 
 const base = 'https://api.digitalocean.com/v2'
 const prefix = '__meta_digitalocean_'
-const ofDroplets =
-  'id:droplet_id name:droplet_name image.slug:image image.name region.slug:region size_slug:size status vpc_uuid:vpc'
-const ofDatabases =
-  'id name engine version status region size num_nodes=0 connection.host:host private_connection.host:private_host'
+
+const dropletMeta = (droplet: Droplet): Meta => ({
+  droplet_id: droplet.id,
+  droplet_name: droplet.name,
+  image: droplet.image?.slug,
+  image_name: droplet.image?.name,
+  region: droplet.region?.slug,
+  size: droplet.size_slug,
+  status: droplet.status,
+  vpc: droplet.vpc_uuid,
+})
+
+const databaseMeta = (cluster: Database): Meta => ({
+  db_id: cluster.id,
+  db_name: cluster.name,
+  db_engine: cluster.engine,
+  db_version: cluster.version,
+  db_status: cluster.status,
+  db_region: cluster.region,
+  db_size: cluster.size,
+  db_num_nodes: cluster.num_nodes ?? 0,
+  db_host: cluster.connection?.host,
+  db_private_host: cluster.private_connection?.host,
+})
 
 function open(options: DigitaloceanDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   return pollingApi(options, config, ports, (api) =>
@@ -88,7 +123,7 @@ async function droplets(api: Api, { port }: DigitaloceanDiscovery): Promise<Labe
       of.find((one) => one.type === type)?.ip_address ?? ''
     const publicIp = address(v4, 'public')
     return [
-      targetLabels(prefix, hostPort(publicIp, port), fieldsOf(droplet, ofDroplets), {
+      targetLabels(prefix, hostPort(publicIp, port), dropletMeta(droplet), {
         private_ipv4: address(v4, 'private'),
         public_ipv4: publicIp,
         public_ipv6: address(droplet.networks?.v6 ?? [], 'public'),
@@ -105,7 +140,7 @@ async function databases(api: Api, { port }: DigitaloceanDiscovery): Promise<Lab
     return targetLabels(
       prefix,
       host === '' ? '' : hostPort(host, port),
-      fieldsOf(cluster, ofDatabases, 'db_'),
+      databaseMeta(cluster),
       // unchanged, because a label's name may contain any text
       Object.fromEntries((cluster.tags ?? []).map((tag) => [`db_tag_${tag}`, true])),
     )

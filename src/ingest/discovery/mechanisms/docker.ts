@@ -7,7 +7,7 @@ import { httpSection, nameValues, type OptionsOf, withHttp } from '../section.ts
 import { pollingApi } from '../polling-api.ts'
 import { DockerEngine, engineHttp } from '../docker-engine.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('docker', {
   goType: 'moby.DockerSDConfig',
@@ -40,6 +40,8 @@ type Container = Readonly<{
   Ports?: readonly Readonly<{ IP?: string; PrivatePort?: number; PublicPort?: number; Type?: string }>[] | null
   HostConfig?: Readonly<{ NetworkMode?: string }>
   NetworkSettings?: Readonly<{ Networks?: Readonly<Record<string, Endpoint | null>> | null }>
+  Image?: string
+  ImageID?: string
 }>
 
 function open(options: DockerDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
@@ -53,7 +55,9 @@ function open(options: DockerDiscovery, config: string, ports: DiscoveryPorts): 
       if (name === undefined) return []
       const mode = container.HostConfig?.NetworkMode ?? ''
       const common: Meta = {
-        ...fieldsOf(container, 'Id Image ImageID', 'container_'),
+        container_id: container.Id,
+        container_image: container.Image,
+        container_image_id: container.ImageID,
         container_name: name,
         container_network_mode: mode,
         ...keyed('container_label_', container.Labels),

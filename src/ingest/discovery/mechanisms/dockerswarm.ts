@@ -7,7 +7,7 @@ import type { Api } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import { DockerEngine, engineHttp } from '../docker-engine.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = discoverySection('dockerswarm', {
   goType: 'moby.DockerSwarmSDConfig',
@@ -39,38 +39,80 @@ export const dockerSwarmDiscovery = { ...section, open }
 
 type Port = Readonly<{ Name?: string; Protocol?: string; PublishedPort?: number; PublishMode?: string }>
 type Keys = Readonly<Record<string, string>> | null
+type Manager = Readonly<{ Leader?: boolean; Reachability?: string; Addr?: string }>
 type Node = Readonly<{
   ID: string
-  Spec?: Readonly<{ Labels?: Keys }>
-  Status?: Readonly<{ Addr?: string }>
-  ManagerStatus?: object | null
+  Spec?: Readonly<{ Labels?: Keys; Role?: string; Availability?: string }>
+  Status?: Readonly<{ Addr?: string; State?: string }>
+  ManagerStatus?: Manager | null
+  Description?: Readonly<{
+    Engine?: Readonly<{ EngineVersion?: string }> | null
+    Hostname?: string
+    Platform?: Readonly<{ Architecture?: string; OS?: string }> | null
+  }> | null
 }>
 type Service = Readonly<{
   ID: string
-  Spec?: Readonly<{ Labels?: Keys; Mode?: Readonly<{ Global?: object | null; Replicated?: object | null }> }>
+  Spec?: Readonly<{
+    Labels?: Keys
+    Mode?: Readonly<{ Global?: object | null; Replicated?: object | null }>
+    TaskTemplate?: Readonly<{ ContainerSpec?: Readonly<{ Hostname?: string; Image?: string }> | null }> | null
+    Name?: string
+  }>
   Endpoint?: Readonly<{
     Ports?: readonly Port[] | null
     VirtualIPs?: readonly Readonly<{ NetworkID?: string; Addr?: string }>[] | null
   }>
+  UpdateStatus?: Readonly<{ State?: string }> | null
 }>
 type Task = Readonly<{
   ServiceID?: string
   NodeID?: string
   Spec?: Readonly<{ ContainerSpec?: Readonly<{ Labels?: Keys }> | null }>
-  Status?: Readonly<{ PortStatus?: Readonly<{ Ports?: readonly Port[] | null }> }>
+  Status?: Readonly<{
+    PortStatus?: Readonly<{ Ports?: readonly Port[] | null }>
+    State?: string
+    ContainerStatus?: Readonly<{ ContainerID?: string }> | null
+  }>
   NetworksAttachments?:
     readonly Readonly<{ Network?: Readonly<{ ID?: string }>; Addresses?: readonly string[] | null }>[] | null
+  ID?: string
+  DesiredState?: string
+  Slot?: number
 }>
 
 const prefix = '__meta_dockerswarm_'
-const ofNodes = `
-  ID Spec.Role:role Spec.Availability:availability Description.Hostname:hostname Description.Platform.Architecture:platform_architecture
-  Description.Platform.OS:platform_os Status.State:status Status.Addr:address`
-const ofManagers = 'Leader=false Reachability Addr:address'
-const ofServices = `
-  Spec.TaskTemplate.ContainerSpec.Hostname:task_container_hostname Spec.TaskTemplate.ContainerSpec.Image:task_container_image
-  UpdateStatus.State:updating_status`
-const ofTasks = 'ID DesiredState Status.State:state Slot=0 Status.ContainerStatus.ContainerID:container_id'
+
+const nodeMeta = (node: Node): Meta => ({
+  node_id: node.ID,
+  node_role: node.Spec?.Role,
+  node_availability: node.Spec?.Availability,
+  node_hostname: node.Description?.Hostname,
+  node_platform_architecture: node.Description?.Platform?.Architecture,
+  node_platform_os: node.Description?.Platform?.OS,
+  node_status: node.Status?.State,
+  node_address: node.Status?.Addr,
+})
+
+const managerMeta = (manager: Manager): Meta => ({
+  node_manager_leader: manager.Leader ?? false,
+  node_manager_reachability: manager.Reachability,
+  node_manager_address: manager.Addr,
+})
+
+const serviceMeta = (service: Service): Meta => ({
+  service_task_container_hostname: service.Spec?.TaskTemplate?.ContainerSpec?.Hostname,
+  service_task_container_image: service.Spec?.TaskTemplate?.ContainerSpec?.Image,
+  service_updating_status: service.UpdateStatus?.State,
+})
+
+const taskMeta = (task: Task): Meta => ({
+  task_id: task.ID,
+  task_desired_state: task.DesiredState,
+  task_state: task.Status?.State,
+  task_slot: task.Slot ?? 0,
+  task_container_id: task.Status?.ContainerStatus?.ContainerID,
+})
 
 function open(options: DockerSwarmDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const engine = new DockerEngine(options)
@@ -84,14 +126,14 @@ async function nodes(engine: DockerEngine, api: Api, { filters, port }: DockerSw
       prefix,
       hostPort(node.Status?.Addr ?? '', port),
       nodeLabels(node),
-      fieldsOf(node, 'Description.Engine.EngineVersion:node_engine_version'),
-      node.ManagerStatus ? fieldsOf(node.ManagerStatus, ofManagers, 'node_manager_') : {},
+      { node_engine_version: node.Description?.Engine?.EngineVersion },
+      node.ManagerStatus ? managerMeta(node.ManagerStatus) : {},
     ),
   )
 }
 
 const nodeLabels = (node: Node): Meta => ({
-  ...fieldsOf(node, ofNodes, 'node_'),
+  ...nodeMeta(node),
   ...keyed('node_label_', node.Spec?.Labels),
 })
 
@@ -99,7 +141,7 @@ async function services(engine: DockerEngine, api: Api, { filters, port }: Docke
   const found = await engine.list<Service>(api, '/services', filters)
   const networks = await engine.networks(api)
   return found.flatMap((service) => {
-    const common = { ...serviceLabels(service), ...fieldsOf(service, ofServices, 'service_') }
+    const common = { ...serviceLabels(service), ...serviceMeta(service) }
     return (service.Endpoint?.VirtualIPs ?? []).flatMap(({ NetworkID = '', Addr = '' }) => {
       const shared = { ...common, ...networks.get(NetworkID) }
       const open = tcp(service.Endpoint?.Ports)
@@ -117,7 +159,8 @@ async function services(engine: DockerEngine, api: Api, { filters, port }: Docke
 function serviceLabels(service: Service): Meta {
   const { Spec } = service
   return {
-    ...fieldsOf(service, 'ID Spec.Name:name', 'service_'),
+    service_id: service.ID,
+    service_name: service.Spec?.Name,
     service_mode: Spec?.Mode?.Global ? 'global' : Spec?.Mode?.Replicated ? 'replicated' : '',
     ...keyed('service_label_', Spec?.Labels),
   }
@@ -132,7 +175,7 @@ async function tasks(engine: DockerEngine, api: Api, { filters, port }: DockerSw
     const service = serviceOf.get(task.ServiceID ?? '')
     const node = nodeOf.get(task.NodeID ?? '')
     const common: Meta = {
-      ...fieldsOf(task, ofTasks, 'task_'),
+      ...taskMeta(task),
       ...keyed('container_label_', task.Spec?.ContainerSpec?.Labels),
       ...(service && serviceLabels(service)),
       ...(node && nodeLabels(node)),

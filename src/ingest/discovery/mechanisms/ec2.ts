@@ -1,5 +1,5 @@
 // Instances of EC2. Source: prometheus discovery/aws/ec2.go.
-import { metaOf } from '../aws/fields.ts'
+import { metaOf, type Elements } from '../aws/fields.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
@@ -63,9 +63,20 @@ function open(options: Ec2Discovery, config: string, ports: DiscoveryPorts): Mec
   })
 }
 
-const ofInstances = `
-  imageId:ami architecture placement.availabilityZone:availability_zone instanceId instanceLifecycle instanceState.name:instance_state instanceType platform
-  privateDnsName privateIpAddress:private_ip ipAddress:public_ip vpcId`
+const instanceElements: Elements = {
+  ami: 'imageId',
+  architecture: 'architecture',
+  availability_zone: ['placement', 'availabilityZone'],
+  instance_id: 'instanceId',
+  instance_lifecycle: 'instanceLifecycle',
+  instance_state: ['instanceState', 'name'],
+  instance_type: 'instanceType',
+  platform: 'platform',
+  private_dns_name: 'privateDnsName',
+  private_ip: 'privateIpAddress',
+  public_ip: 'ipAddress',
+  vpc_id: 'vpcId',
+}
 
 type TargetContext = Readonly<{
   owner: string
@@ -104,7 +115,7 @@ function targetOf(instance: Xml, { owner, region, zones, port }: TargetContext):
   const tags = xmlTags(instance.get('tagSet').all('item'), 'key', 'value')
   return [
     targetLabels('__meta_ec2_', hostPort(address, port), tagged('tag_', tags), {
-      ...metaOf(instance, ofInstances),
+      ...metaOf(instance, instanceElements),
       availability_zone_id: zones?.get(text('placement', 'availabilityZone')),
       default_ipv6_address: defaultIpv6,
       ipv6_addresses: listed(ipv6),

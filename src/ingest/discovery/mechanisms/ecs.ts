@@ -13,7 +13,7 @@ import { allPages, type Api, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import { ec2Version } from './ec2.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, targetLabels, type Meta } from '../meta-labels.ts'
 import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('ecs', {
@@ -27,7 +27,7 @@ export const ecsDiscovery = { ...section, open }
 
 type Tags = readonly Readonly<{ key?: string; value?: string }>[]
 type Cluster = Readonly<{ clusterArn?: string; clusterName?: string; tags?: Tags }>
-type Service = Readonly<{ serviceName?: string; tags?: Tags }>
+type Service = Readonly<{ serviceName?: string; tags?: Tags; serviceArn?: string; status?: string }>
 type Task = Readonly<{
   group?: string
   containerInstanceArn?: string
@@ -35,6 +35,15 @@ type Task = Readonly<{
     | readonly Readonly<{ type?: string; details?: readonly Readonly<{ name?: string; value?: string }>[] | null }>[]
     | null
   tags?: Tags
+  taskArn?: string
+  taskDefinitionArn?: string
+  availabilityZone?: string
+  launchType?: string
+  desiredStatus?: string
+  lastStatus?: string
+  healthStatus?: string
+  platformFamily?: string
+  platformVersion?: string
 }>
 type Instance = Readonly<{ containerInstanceArn?: string; ec2InstanceId?: string }>
 type Machine = Readonly<{ id: string; privateIp: string; publicIp: string; subnet: string; type: string; tags: Tags }>
@@ -48,9 +57,20 @@ type TargetContext = Readonly<{
   publicIps: ReadonlyMap<string, string>
 }>
 
-const ofTasks = `
-  group:task_group taskArn taskDefinitionArn:task_definition availabilityZone launchType desiredStatus lastStatus healthStatus platformFamily platformVersion
-  containerInstanceArn`
+const taskMeta = (task: Task): Meta => ({
+  task_group: task.group,
+  task_arn: task.taskArn,
+  task_definition: task.taskDefinitionArn,
+  availability_zone: task.availabilityZone,
+  launch_type: task.launchType,
+  desired_status: task.desiredStatus,
+  last_status: task.lastStatus,
+  health_status: task.healthStatus,
+  platform_family: task.platformFamily,
+  platform_version: task.platformVersion,
+  container_instance_arn: task.containerInstanceArn,
+})
+
 const withTags = { include: ['TAGS'] } as const
 
 function open(options: EcsDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
@@ -212,10 +232,16 @@ function targetOf(
       {
         region,
         network_mode: own === null ? 'bridge' : 'awsvpc',
-        ...fieldsOf(cluster, 'clusterName:cluster clusterArn'),
-        ...fieldsOf(service ?? {}, 'serviceName:service serviceArn status:service_status'),
-        ...fieldsOf(task, ofTasks),
-        ...fieldsOf(machine ?? {}, 'id type privateIp publicIp', 'ec2_instance_'),
+        cluster: cluster.clusterName,
+        cluster_arn: cluster.clusterArn,
+        service: service?.serviceName,
+        service_arn: service?.serviceArn,
+        service_status: service?.status,
+        ...taskMeta(task),
+        ec2_instance_id: machine?.id,
+        ec2_instance_type: machine?.type,
+        ec2_instance_private_ip: machine?.privateIp,
+        ec2_instance_public_ip: machine?.publicIp,
       },
       place,
       tagged('tag_cluster_', cluster.tags),

@@ -4,7 +4,7 @@ import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { requestXml, tagged, xmlTags } from '../aws/calls.ts'
-import { metaOf } from '../aws/fields.ts'
+import { metaOf, type Elements } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
@@ -23,19 +23,70 @@ export type ElasticacheDiscovery = OptionsOf<typeof section>
 export const elasticacheDiscovery = { ...section, open }
 
 const prefix = '__meta_elasticache_'
-const ofServerless = `
-  ARN:arn ServerlessCacheName:name Status Engine FullEngineVersion MajorEngineVersion Description CreateTime KmsKeyId UserGroupId DailySnapshotTime
-  SnapshotRetentionLimit`
-const ofClusters = `
-  ARN:arn CacheClusterId CacheClusterStatus AtRestEncryptionEnabled AuthTokenEnabled AuthTokenLastModifiedDate:auth_token_last_modified AutoMinorVersionUpgrade
-  CacheClusterCreateTime CacheNodeType CacheSubnetGroupName ClientDownloadLandingPage Engine EngineVersion IpDiscovery NetworkType NumCacheNodes
-  PreferredAvailabilityZone PreferredMaintenanceWindow PreferredOutpostArn ReplicationGroupId ReplicationGroupLogDeliveryEnabled SnapshotRetentionLimit
-  SnapshotWindow TransitEncryptionEnabled TransitEncryptionMode`
-const ofPendingChanges =
-  'AuthTokenStatus CacheNodeType EngineVersion NumCacheNodes TransitEncryptionEnabled TransitEncryptionMode'
-const ofNodes = `
-  CacheNodeId:id CacheNodeStatus:status CacheNodeCreateTime:create_time CustomerAvailabilityZone:availability_zone CustomerOutpostArn SourceCacheNodeId
-  ParameterGroupStatus`
+
+const endpointElements: Elements = { address: 'Address', port: 'Port' }
+
+const serverlessElements: Elements = {
+  arn: 'ARN',
+  name: 'ServerlessCacheName',
+  status: 'Status',
+  engine: 'Engine',
+  full_engine_version: 'FullEngineVersion',
+  major_engine_version: 'MajorEngineVersion',
+  description: 'Description',
+  create_time: 'CreateTime',
+  kms_key_id: 'KmsKeyId',
+  user_group_id: 'UserGroupId',
+  daily_snapshot_time: 'DailySnapshotTime',
+  snapshot_retention_limit: 'SnapshotRetentionLimit',
+}
+
+const clusterElements: Elements = {
+  arn: 'ARN',
+  cache_cluster_id: 'CacheClusterId',
+  cache_cluster_status: 'CacheClusterStatus',
+  at_rest_encryption_enabled: 'AtRestEncryptionEnabled',
+  auth_token_enabled: 'AuthTokenEnabled',
+  auth_token_last_modified: 'AuthTokenLastModifiedDate',
+  auto_minor_version_upgrade: 'AutoMinorVersionUpgrade',
+  cache_cluster_create_time: 'CacheClusterCreateTime',
+  cache_node_type: 'CacheNodeType',
+  cache_subnet_group_name: 'CacheSubnetGroupName',
+  client_download_landing_page: 'ClientDownloadLandingPage',
+  engine: 'Engine',
+  engine_version: 'EngineVersion',
+  ip_discovery: 'IpDiscovery',
+  network_type: 'NetworkType',
+  num_cache_nodes: 'NumCacheNodes',
+  preferred_availability_zone: 'PreferredAvailabilityZone',
+  preferred_maintenance_window: 'PreferredMaintenanceWindow',
+  preferred_outpost_arn: 'PreferredOutpostArn',
+  replication_group_id: 'ReplicationGroupId',
+  replication_group_log_delivery_enabled: 'ReplicationGroupLogDeliveryEnabled',
+  snapshot_retention_limit: 'SnapshotRetentionLimit',
+  snapshot_window: 'SnapshotWindow',
+  transit_encryption_enabled: 'TransitEncryptionEnabled',
+  transit_encryption_mode: 'TransitEncryptionMode',
+}
+
+const pendingChangesElements: Elements = {
+  auth_token_status: 'AuthTokenStatus',
+  cache_node_type: 'CacheNodeType',
+  engine_version: 'EngineVersion',
+  num_cache_nodes: 'NumCacheNodes',
+  transit_encryption_enabled: 'TransitEncryptionEnabled',
+  transit_encryption_mode: 'TransitEncryptionMode',
+}
+
+const nodeElements: Elements = {
+  id: 'CacheNodeId',
+  status: 'CacheNodeStatus',
+  create_time: 'CacheNodeCreateTime',
+  availability_zone: 'CustomerAvailabilityZone',
+  customer_outpost_arn: 'CustomerOutpostArn',
+  source_cache_node_id: 'SourceCacheNodeId',
+  parameter_group_status: 'ParameterGroupStatus',
+}
 
 function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
@@ -114,17 +165,33 @@ function serverlessTargets(cache: Xml, tags: Meta): Labels[] {
       prefix,
       addressOf(cache.get('Endpoint')),
       { deployment_option: 'serverless' },
-      metaOf(cache, ofServerless, start),
-      metaOf(cache.get('Endpoint'), 'Address Port', `${start}endpoint_`),
-      metaOf(cache.get('ReaderEndpoint'), 'Address Port', `${start}reader_endpoint_`),
+      metaOf(cache, serverlessElements, start),
+      metaOf(cache.get('Endpoint'), endpointElements, `${start}endpoint_`),
+      metaOf(cache.get('ReaderEndpoint'), endpointElements, `${start}reader_endpoint_`),
       indexed(`${start}security_group_id`, cache.get('SecurityGroupIds').all()),
       indexed(`${start}subnet_id`, cache.get('SubnetIds').all()),
-      metaOf(limits.get('DataStorage'), 'Maximum Minimum Unit', `${start}cache_usage_limit_data_storage_`),
-      metaOf(limits.get('ECPUPerSecond'), 'Maximum Minimum', `${start}cache_usage_limit_ecpu_per_second_`),
+      metaOf(
+        limits.get('DataStorage'),
+        { maximum: 'Maximum', minimum: 'Minimum', unit: 'Unit' },
+        `${start}cache_usage_limit_data_storage_`,
+      ),
+      metaOf(
+        limits.get('ECPUPerSecond'),
+        { maximum: 'Maximum', minimum: 'Minimum' },
+        `${start}cache_usage_limit_ecpu_per_second_`,
+      ),
       // the names before Prometheus 3.17, which remain until 4.0
-      metaOf(cache.get('ReaderEndpoint'), 'Address Port', `${start}endpoint_reader_`),
-      metaOf(limits.get('DataStorage'), 'Maximum Minimum Unit', `${start}cache_usage_limit_data_storage`),
-      metaOf(limits.get('ECPUPerSecond'), 'Maximum Minimum', `${start}cache_usage_limit_ecpu_per_second`),
+      metaOf(cache.get('ReaderEndpoint'), endpointElements, `${start}endpoint_reader_`),
+      metaOf(
+        limits.get('DataStorage'),
+        { maximum: 'Maximum', minimum: 'Minimum', unit: 'Unit' },
+        `${start}cache_usage_limit_data_storage`,
+      ),
+      metaOf(
+        limits.get('ECPUPerSecond'),
+        { maximum: 'Maximum', minimum: 'Minimum' },
+        `${start}cache_usage_limit_ecpu_per_second`,
+      ),
       tags,
     ),
   ]
@@ -143,7 +210,16 @@ function clusterTargets(cluster: Xml, tags: Meta): Labels[] {
         log_group: details.get('CloudWatchLogsDetails', 'LogGroup').text,
         delivery_stream: details.get('KinesisFirehoseDetails', 'DeliveryStream').text,
       }
-      const all = { ...metaOf(log, 'DestinationType LogFormat LogType Status Message'), ...more }
+      const all = {
+        ...metaOf(log, {
+          destination_type: 'DestinationType',
+          log_format: 'LogFormat',
+          log_type: 'LogType',
+          status: 'Status',
+          message: 'Message',
+        }),
+        ...more,
+      }
       return Object.fromEntries(
         Object.entries(all).map(([name, value]) => [`${start}log_delivery_configuration_${name}_${i}`, value]),
       )
@@ -161,10 +237,14 @@ function clusterTargets(cluster: Xml, tags: Meta): Labels[] {
       [`${start}cache_parameter_group`]: cluster.get('CacheParameterGroup', 'CacheParameterGroupName').text,
       [`${start}pending_modified_values_cache_node_ids_to_remove`]: removed.map(({ text }) => text).join(),
     },
-    metaOf(cluster, ofClusters, start),
-    metaOf(cluster.get('ConfigurationEndpoint'), 'Address Port', `${start}configuration_endpoint_`),
-    metaOf(cluster.get('NotificationConfiguration'), 'TopicArn TopicStatus', `${start}notification_`),
-    metaOf(pending, ofPendingChanges, `${start}pending_modified_values_`),
+    metaOf(cluster, clusterElements, start),
+    metaOf(cluster.get('ConfigurationEndpoint'), endpointElements, `${start}configuration_endpoint_`),
+    metaOf(
+      cluster.get('NotificationConfiguration'),
+      { topic_arn: 'TopicArn', topic_status: 'TopicStatus' },
+      `${start}notification_`,
+    ),
+    metaOf(pending, pendingChangesElements, `${start}pending_modified_values_`),
     ...logs,
     ...groups,
     tags,
@@ -177,8 +257,8 @@ function clusterTargets(cluster: Xml, tags: Meta): Labels[] {
         prefix,
         addressOf(node.get('Endpoint')),
         ...common,
-        metaOf(node, ofNodes, `${start}node_`),
-        metaOf(node.get('Endpoint'), 'Address Port', `${start}node_endpoint_`),
+        metaOf(node, nodeElements, `${start}node_`),
+        metaOf(node.get('Endpoint'), endpointElements, `${start}node_endpoint_`),
       ),
     )
 }

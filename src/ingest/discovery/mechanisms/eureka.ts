@@ -1,5 +1,5 @@
 // Instances of applications in Eureka. Source: prometheus discovery/eureka.
-import { metaOf } from '../aws/fields.ts'
+import { metaOf, type Elements } from '../aws/fields.ts'
 import { address, duration, field } from '../../../core/schema/schema.ts'
 import { parseGoUrl } from '../../../core/model/net/url.ts'
 import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
@@ -31,9 +31,18 @@ function open(options: EurekaDiscovery, config: string, ports: DiscoveryPorts): 
   })
 }
 
-const ofInstances = `
-  hostName:hostname homePageUrl:homepage_url statusPageUrl:statuspage_url healthCheckUrl:healthcheck_url ipAddr vipAddress secureVipAddress status
-  instanceId:id dataCenterInfo.name:datacenterinfo_name`
+const instanceElements: Elements = {
+  hostname: 'hostName',
+  homepage_url: 'homePageUrl',
+  statuspage_url: 'statusPageUrl',
+  healthcheck_url: 'healthCheckUrl',
+  ip_addr: 'ipAddr',
+  vip_address: 'vipAddress',
+  secure_vip_address: 'secureVipAddress',
+  status: 'status',
+  id: 'instanceId',
+  datacenterinfo_name: ['dataCenterInfo', 'name'],
+}
 
 function targetOf(app: string, instance: Xml): Labels {
   const text = (name: string): string => instance.get(name).text
@@ -48,7 +57,7 @@ function targetOf(app: string, instance: Xml): Labels {
     {
       app_name: app,
       app_instance_country_id: Number(text('countryId')),
-      ...metaOf(instance, ofInstances, 'app_instance_'),
+      ...metaOf(instance, instanceElements, 'app_instance_'),
     },
     port('app_instance_port', instance.get('port')),
     port('app_instance_secure_port', instance.get('securePort')),

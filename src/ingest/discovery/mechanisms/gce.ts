@@ -7,7 +7,7 @@ import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, keyed, listed, targetLabels } from '../meta-labels.ts'
+import { keyed, listed, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('gce', {
   fields: {
@@ -32,12 +32,19 @@ type Interface = Readonly<{
   name?: string
   networkIP?: string
   accessConfigs?: readonly Readonly<{ type?: string; natIP?: string }>[]
+  network?: string
+  subnetwork?: string
 }>
 type Instance = Readonly<{
   networkInterfaces?: readonly Interface[]
   tags?: Readonly<{ items?: readonly string[] }>
   metadata?: Readonly<{ items?: readonly Readonly<{ key: string; value?: string }>[] }>
   labels?: Readonly<Record<string, string>>
+  zone?: string
+  id?: string
+  name?: string
+  status?: string
+  machineType?: string
 }>
 
 const scope = 'https://www.googleapis.com/auth/compute.readonly'
@@ -80,8 +87,14 @@ function targetOf(instance: Instance, project: string, port: number, separator: 
       keyed('label_', instance.labels),
       {
         project,
-        ...fieldsOf(instance, 'zone id:instance_id name:instance_name status:instance_status machineType'),
-        ...fieldsOf(first, 'network subnetwork networkIP:private_ip'),
+        zone: instance.zone,
+        instance_id: instance.id,
+        instance_name: instance.name,
+        instance_status: instance.status,
+        machine_type: instance.machineType,
+        network: first.network,
+        subnetwork: first.subnetwork,
+        private_ip: first.networkIP,
         public_ip: nat?.type === 'ONE_TO_ONE_NAT' ? nat.natIP : '',
         tags: listed(instance.tags?.items, separator),
       },

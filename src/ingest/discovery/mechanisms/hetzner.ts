@@ -6,7 +6,7 @@ import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, wit
 import { type Api, listIn, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, sanitized, targetLabels } from '../meta-labels.ts'
+import { hostPort, keyed, sanitized, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['robot', 'hcloud'], (name) => `unknown role ${quote(name)}`)
 
@@ -32,12 +32,16 @@ export const hetznerDiscovery = { ...section, open }
 
 type Location = Readonly<{ name?: string; network_zone?: string }>
 type CloudServer = Readonly<{
-  public_net?: Readonly<{ ipv4?: Readonly<{ ip?: string }> | null }>
+  public_net?: Readonly<{ ipv4?: Readonly<{ ip?: string }> | null; ipv6?: Readonly<{ ip?: string }> | null }>
   private_net?: readonly Readonly<{ network: number; ip?: string }>[] | null
-  server_type?: Readonly<{ memory?: number }>
+  server_type?: Readonly<{ memory?: number; name?: string; cores?: number; cpu_type?: string; disk?: number }>
   location?: Location
   datacenter?: Readonly<{ location?: Location }> | null
   labels?: Readonly<Record<string, string>>
+  id?: number
+  name?: string
+  status?: string
+  image?: Readonly<{ name?: string; description?: string; os_version?: string; os_flavor?: string }> | null
 }>
 type Page = Readonly<{ meta?: Readonly<{ pagination?: Readonly<{ next_page?: number | null }> }> }>
 type RobotServer = Readonly<{
@@ -45,17 +49,39 @@ type RobotServer = Readonly<{
     server_ip?: string | null
     dc?: string
     subnet?: readonly Readonly<{ ip: string; mask: string }>[] | null
+    server_number?: number
+    server_name?: string
+    status?: string
+    product?: string
+    cancelled?: boolean
   }>
 }>
 
 const cloud = 'https://api.hetzner.cloud/v1'
 const robot = 'https://robot-ws.your-server.de'
-const ofCloudServers = `
-  id:server_id name:server_name status:server_status public_net.ipv6.ip:public_ipv6_network server_type.name:hcloud_server_type
-  server_type.cores:hcloud_cpu_cores=0 server_type.cpu_type:hcloud_cpu_type server_type.disk:hcloud_disk_size_gb=0 image.name:hcloud_image_name
-  image.description:hcloud_image_description image.os_version:hcloud_image_os_version image.os_flavor:hcloud_image_os_flavor`
-const ofRobotServers =
-  'server_number:server_id=0 server_name status:server_status product:robot_product cancelled:robot_cancelled=false'
+
+const cloudServerMeta = (server: CloudServer): Meta => ({
+  server_id: server.id,
+  server_name: server.name,
+  server_status: server.status,
+  public_ipv6_network: server.public_net?.ipv6?.ip,
+  hcloud_server_type: server.server_type?.name,
+  hcloud_cpu_cores: server.server_type?.cores ?? 0,
+  hcloud_cpu_type: server.server_type?.cpu_type,
+  hcloud_disk_size_gb: server.server_type?.disk ?? 0,
+  hcloud_image_name: server.image?.name,
+  hcloud_image_description: server.image?.description,
+  hcloud_image_os_version: server.image?.os_version,
+  hcloud_image_os_flavor: server.image?.os_flavor,
+})
+
+const robotServerMeta = (server: RobotServer['server']): Meta => ({
+  server_id: server.server_number ?? 0,
+  server_name: server.server_name,
+  server_status: server.status,
+  robot_product: server.product,
+  robot_cancelled: server.cancelled ?? false,
+})
 
 function open(options: HetznerDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   return pollingApi(options, config, ports, (api) =>
@@ -102,7 +128,7 @@ async function cloudServers(api: Api, { port, labelSelector }: HetznerDiscovery)
         hcloud_datacenter_location_network_zone: location?.network_zone,
         hcloud_memory_size_gb: Math.trunc(server.server_type?.memory ?? 0),
       },
-      fieldsOf(server, ofCloudServers),
+      cloudServerMeta(server),
       privateIps,
       keyed('hcloud_label_', server.labels),
       keyed('hcloud_labelpresent_', Object.fromEntries(Object.keys(server.labels ?? {}).map((key) => [key, 'true']))),
@@ -115,7 +141,7 @@ async function robotServers(api: Api, { port }: HetznerDiscovery): Promise<Label
     const datacenter = server.dc?.toLowerCase()
     const ip = server.server_ip ?? ''
     const ipv6 = (server.subnet ?? []).find((subnet) => subnet.ip.includes(':'))
-    return targetLabels('__meta_hetzner_', hostPort(ip, port), fieldsOf(server, ofRobotServers), {
+    return targetLabels('__meta_hetzner_', hostPort(ip, port), robotServerMeta(server), {
       role: 'robot',
       datacenter,
       public_ipv4: ip,

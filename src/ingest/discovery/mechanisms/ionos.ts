@@ -6,7 +6,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listIn, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, keyed, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('ionos', {
   fields: withHttp(
@@ -30,15 +30,38 @@ type Server = Readonly<{
           }>[]
         | null
     }>
+    volumes?: Readonly<{
+      items?: readonly Readonly<{ properties?: Readonly<{ image?: string }> | null }>[] | null
+    }> | null
+  }> | null
+  id?: string
+  metadata?: Readonly<{ state?: string }> | null
+  properties?: Readonly<{
+    name?: string
+    availabilityZone?: string
+    cpuFamily?: string
+    vmState?: string
+    type?: string
+    bootCdrom?: Readonly<{ id?: string }> | null
+    bootVolume?: Readonly<{ id?: string }> | null
   }> | null
 }>
 type ApiResponse = Readonly<{ id?: string; items?: readonly Server[] | null }>
 
 const pageServers = 1000
-const ofServers = `
-  id metadata.state:lifecycle properties.name:name properties.availabilityZone:availability_zone properties.cpuFamily:cpu_family properties.vmState:state
-  properties.type:type properties.bootCdrom.id:boot_cdrom_id properties.bootVolume.id:boot_volume_id
-  entities.volumes.items.0.properties.image:boot_image_id`
+
+const serverMeta = (server: Server): Meta => ({
+  id: server.id,
+  lifecycle: server.metadata?.state,
+  name: server.properties?.name,
+  availability_zone: server.properties?.availabilityZone,
+  cpu_family: server.properties?.cpuFamily,
+  state: server.properties?.vmState,
+  type: server.properties?.type,
+  boot_cdrom_id: server.properties?.bootCdrom?.id,
+  boot_volume_id: server.properties?.bootVolume?.id,
+  boot_image_id: server.entities?.volumes?.items?.[0]?.properties?.image,
+})
 
 function open(options: IonosDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const url = `https://api.ionos.com/cloudapi/v6/datacenters/${encodeURIComponent(options.datacenterId)}/servers`
@@ -68,15 +91,9 @@ function targetOf(server: Server, serversId: string | undefined, port: number): 
   if (ips.length === 0) return []
   const nicIps = Object.fromEntries(Object.entries(byNic).map(([name, of]) => [name, listed(of) || ',,']))
   return [
-    targetLabels(
-      '__meta_ionos_server_',
-      hostPort(ips[0]!, port),
-      keyed('nic_ip_', nicIps),
-      fieldsOf(server, ofServers),
-      {
-        ip: listed(ips),
-        servers_id: serversId,
-      },
-    ),
+    targetLabels('__meta_ionos_server_', hostPort(ips[0]!, port), keyed('nic_ip_', nicIps), serverMeta(server), {
+      ip: listed(ips),
+      servers_id: serversId,
+    }),
   ]
 }

@@ -6,7 +6,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('lightsail', {
   goType: 'aws.LightsailSDConfig',
@@ -20,13 +20,27 @@ type Instance = Readonly<{
   privateIpAddress?: string | null
   ipv6Addresses?: readonly string[] | null
   tags?: readonly Readonly<{ key?: string; value?: string }>[] | null
+  location?: Readonly<{ availabilityZone?: string }> | null
+  blueprintId?: string
+  bundleId?: string
+  name?: string
+  state?: Readonly<{ name?: string }> | null
+  supportCode?: string
+  publicIpAddress?: string
 }>
 
 type Page = Readonly<{ instances?: readonly Instance[] | null; nextPageToken?: string }>
 
-const ofInstances = `
-  location.availabilityZone:availability_zone blueprintId bundleId name:instance_name state.name:instance_state supportCode:instance_support_code
-  privateIpAddress:private_ip publicIpAddress:public_ip`
+const instanceMeta = (instance: Instance): Meta => ({
+  availability_zone: instance.location?.availabilityZone,
+  blueprint_id: instance.blueprintId,
+  bundle_id: instance.bundleId,
+  instance_name: instance.name,
+  instance_state: instance.state?.name,
+  instance_support_code: instance.supportCode,
+  private_ip: instance.privateIpAddress,
+  public_ip: instance.publicIpAddress,
+})
 
 function open(options: LightsailDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
@@ -46,7 +60,7 @@ function open(options: LightsailDiscovery, config: string, ports: DiscoveryPorts
           '__meta_lightsail_',
           hostPort(address, options.port),
           tagged('tag_', instance.tags),
-          fieldsOf(instance, ofInstances),
+          instanceMeta(instance),
           {
             ipv6_addresses: listed(instance.ipv6Addresses),
             region,

@@ -6,7 +6,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { type Api, listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('linode', {
   fields: withHttp(
@@ -28,13 +28,32 @@ type Instance = Readonly<{
   ipv6?: string | null
   tags?: readonly string[] | null
   backups?: Readonly<{ enabled?: boolean }>
-  specs?: Readonly<{ disk?: number; memory?: number; transfer?: number }>
+  specs?: Readonly<{ disk?: number; memory?: number; transfer?: number; gpus?: number; vcpus?: number }>
+  id?: number
+  label?: string
+  image?: string
+  region?: string
+  type?: string
+  status?: string
+  group?: string
+  hypervisor?: string
 }>
 type Ip = Readonly<{ address: string; public?: boolean; rdns?: string | null }>
 type Range = Readonly<{ range?: string; prefix?: number; route_target?: string | null }>
 
-const ofInstances =
-  'id:instance_id label:instance_label image region type status group hypervisor specs.gpus:gpus=0 specs.vcpus=0'
+const instanceMeta = (instance: Instance): Meta => ({
+  instance_id: instance.id,
+  instance_label: instance.label,
+  image: instance.image,
+  region: instance.region,
+  type: instance.type,
+  status: instance.status,
+  group: instance.group,
+  hypervisor: instance.hypervisor,
+  gpus: instance.specs?.gpus ?? 0,
+  specs_vcpus: instance.specs?.vcpus ?? 0,
+})
+
 /** Instances rarely change: while the account has no events, they are only requested at every tenth refresh. */
 const quietRefreshesMax = 10
 
@@ -104,7 +123,7 @@ async function instances(api: Api, base: string, { region, port, tagSeparator }:
     const specs = instance.specs ?? {}
     const bytes = (mebibytes = 0): number => mebibytes * 2 ** 20
     return [
-      targetLabels('__meta_linode_', hostPort(publicIp?.address ?? '', port), fieldsOf(instance, ofInstances), {
+      targetLabels('__meta_linode_', hostPort(publicIp?.address ?? '', port), instanceMeta(instance), {
         private_ipv4: privateIp?.address,
         public_ipv4: publicIp?.address,
         public_ipv6: ipv6?.address,

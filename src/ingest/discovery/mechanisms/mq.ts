@@ -9,7 +9,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages, listIn, listOf, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { keyed, snakeCase, targetLabels, type Meta } from '../meta-labels.ts'
+import { keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const { port: _, clusters: __, ...fields } = clusterFields
 const section = httpSection('mq', {
@@ -32,13 +32,37 @@ type Broker = Readonly<{
  * Fields that become labels unchanged. The labels' names are derived: `logs.auditLogGroup` becomes
  * `logs_audit_log_group`.
  */
-const plainFields = `
-  authenticationStrategy autoMinorVersionUpgrade brokerArn brokerId brokerName brokerState dataReplicationMetadata dataReplicationMode deploymentMode
-  encryptionOptions engineType engineVersion hostInstanceType ldapServerMetadata logs maintenanceWindowStartTime pendingAuthenticationStrategy
-  pendingDataReplicationMetadata pendingDataReplicationMode pendingEngineVersion pendingHostInstanceType pendingLdapServerMetadata pendingSecurityGroups
-  pendingStorageSize publiclyAccessible securityGroups storageSize storageType subnetIds`
-  .trim()
-  .split(/\s+/)
+const plainFields = [
+  'authenticationStrategy',
+  'autoMinorVersionUpgrade',
+  'brokerArn',
+  'brokerId',
+  'brokerName',
+  'brokerState',
+  'dataReplicationMetadata',
+  'dataReplicationMode',
+  'deploymentMode',
+  'encryptionOptions',
+  'engineType',
+  'engineVersion',
+  'hostInstanceType',
+  'ldapServerMetadata',
+  'logs',
+  'maintenanceWindowStartTime',
+  'pendingAuthenticationStrategy',
+  'pendingDataReplicationMetadata',
+  'pendingDataReplicationMode',
+  'pendingEngineVersion',
+  'pendingHostInstanceType',
+  'pendingLdapServerMetadata',
+  'pendingSecurityGroups',
+  'pendingStorageSize',
+  'publiclyAccessible',
+  'securityGroups',
+  'storageSize',
+  'storageType',
+  'subnetIds',
+]
 const scheme = 'https://'
 
 function open(options: MqDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
@@ -92,4 +116,12 @@ function flat(name: string, value: unknown): [string, string][] {
   if (typeof value === 'object')
     return Object.entries(value).flatMap(([key, inner]) => flat(`${name}_${snakeCase(key)}`, inner))
   return [[name, String(value)]]
+}
+
+/** `kmsKeyId` → `kms_key_id`, `brokerARN` → `broker_arn` */
+function snakeCase(name: string): string {
+  return name
+    .replace(/([a-z0-9])([A-Z])/g, '$1_$2')
+    .replace(/([A-Z])([A-Z][a-z])/g, '$1_$2')
+    .toLowerCase()
 }

@@ -8,7 +8,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages, listOf, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('msk', {
   goType: 'aws.MSKSDConfig',
@@ -26,21 +26,54 @@ type Cluster = Readonly<{
   tags?: Readonly<Record<string, string>> | null
   provisioned?: Readonly<{
     openMonitoring?: Readonly<{ prometheus?: Readonly<{ jmxExporter?: Exporter; nodeExporter?: Exporter }> }>
+    currentBrokerSoftwareInfo?: Readonly<{
+      kafkaVersion?: string
+      configurationArn?: string
+      configurationRevision?: number
+    }> | null
   }> | null
+  clusterName?: string
+  state?: string
+  currentVersion?: string
 }>
 type Node = Readonly<{
-  brokerNodeInfo?: Readonly<{ endpoints?: readonly string[] | null }> | null
+  brokerNodeInfo?: Readonly<{
+    endpoints?: readonly string[] | null
+    attachedENIId?: string
+    brokerId?: number
+    clientSubnet?: string
+    clientVpcIpAddress?: string
+  }> | null
   controllerNodeInfo?: Readonly<{ endpoints?: readonly string[] | null }> | null
+  nodeARN?: string
+  addedToClusterTime?: string
+  instanceType?: string
 }>
 
-const ofClusters = `
-  clusterName clusterArn state:cluster_state clusterType currentVersion:cluster_version
-  provisioned.currentBrokerSoftwareInfo.kafkaVersion:cluster_kafka_version
-  provisioned.currentBrokerSoftwareInfo.configurationArn:cluster_configuration_arn
-  provisioned.currentBrokerSoftwareInfo.configurationRevision:cluster_configuration_revision`
-const ofNodes = 'nodeARN addedToClusterTime:node_added_time instanceType:node_instance_type'
-const ofBrokers =
-  'attachedENIId:node_attached_eni brokerId=0 clientSubnet:broker_client_subnet clientVpcIpAddress:broker_client_vpc_ip'
+const clusterMeta = (cluster: Cluster): Meta => ({
+  cluster_name: cluster.clusterName,
+  cluster_arn: cluster.clusterArn,
+  cluster_state: cluster.state,
+  cluster_type: cluster.clusterType,
+  cluster_version: cluster.currentVersion,
+  cluster_kafka_version: cluster.provisioned?.currentBrokerSoftwareInfo?.kafkaVersion,
+  cluster_configuration_arn: cluster.provisioned?.currentBrokerSoftwareInfo?.configurationArn,
+  cluster_configuration_revision: cluster.provisioned?.currentBrokerSoftwareInfo?.configurationRevision,
+})
+
+const nodeMeta = (node: Node): Meta => ({
+  node_arn: node.nodeARN,
+  node_added_time: node.addedToClusterTime,
+  node_instance_type: node.instanceType,
+})
+
+const brokerMeta = (broker: NonNullable<Node['brokerNodeInfo']>): Meta => ({
+  node_attached_eni: broker.attachedENIId,
+  broker_id: broker.brokerId ?? 0,
+  broker_client_subnet: broker.clientSubnet,
+  broker_client_vpc_ip: broker.clientVpcIpAddress,
+})
+
 const provisioned = 'PROVISIONED'
 
 function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
@@ -89,8 +122,8 @@ function targetsOf(cluster: Cluster, node: Node, port: number): Labels[] {
   const exporters = cluster.provisioned?.openMonitoring?.prometheus
   const isOn = (exporter: Exporter | undefined): boolean | undefined => exporter && (exporter.enabledInBroker ?? false)
   const common: Meta = {
-    ...fieldsOf(cluster, ofClusters),
-    ...fieldsOf(node, ofNodes),
+    ...clusterMeta(cluster),
+    ...nodeMeta(node),
     cluster_jmx_exporter_enabled: isOn(exporters?.jmxExporter),
     ...keyed('cluster_tag_', cluster.tags),
   }
@@ -100,7 +133,7 @@ function targetsOf(cluster: Cluster, node: Node, port: number): Labels[] {
   if (broker) {
     return each(broker.endpoints, 'broker_endpoint_index', {
       node_type: 'BROKER',
-      ...fieldsOf(broker, ofBrokers),
+      ...brokerMeta(broker),
       broker_node_exporter_enabled: isOn(exporters?.nodeExporter),
     })
   }

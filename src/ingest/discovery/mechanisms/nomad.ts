@@ -5,7 +5,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('nomad', {
   fields: withHttp(
@@ -27,7 +27,16 @@ type NomadDiscovery = OptionsOf<typeof section>
 export const nomadDiscovery = { ...section, open }
 
 type Namespace = Readonly<{ Services?: readonly Readonly<{ ServiceName: string }>[] | null }>
-type Instance = Readonly<{ Address?: string; Port?: number; Tags?: readonly string[] | null }>
+type Instance = Readonly<{
+  Address?: string
+  Port?: number
+  Tags?: readonly string[] | null
+  Datacenter?: string
+  NodeID?: string
+  Namespace?: string
+  ServiceName?: string
+  ID?: string
+}>
 
 function open(options: NomadDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { server, namespace, region, allowStale, tagSeparator } = options
@@ -54,12 +63,20 @@ function open(options: NomadDiscovery, config: string, ports: DiscoveryPorts): M
   })
 }
 
-const ofInstances =
-  'Address Datacenter:dc NodeID Namespace ServiceName:service Address:service_address ID:service_id Port:service_port=0'
+const instanceMeta = (instance: Instance): Meta => ({
+  address: instance.Address,
+  dc: instance.Datacenter,
+  node_id: instance.NodeID,
+  namespace: instance.Namespace,
+  service: instance.ServiceName,
+  service_address: instance.Address,
+  service_id: instance.ID,
+  service_port: instance.Port ?? 0,
+})
 
 function targetOf(instance: Instance, separator: string): Labels {
   const { Address = '', Port = 0, Tags } = instance
-  return targetLabels('__meta_nomad_', hostPort(Address, Port), fieldsOf(instance, ofInstances), {
+  return targetLabels('__meta_nomad_', hostPort(Address, Port), instanceMeta(instance), {
     tags: listed(Tags, separator),
   })
 }

@@ -14,7 +14,7 @@ import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, wit
 import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, keyed, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = discoverySection('oci', {
   fields: withHttp(
@@ -75,6 +75,14 @@ type Instance = Readonly<{
   id?: string
   freeformTags?: Readonly<Record<string, string>> | null
   definedTags?: Readonly<Record<string, Readonly<Record<string, unknown>>>> | null
+  displayName?: string
+  lifecycleState?: string
+  shape?: string
+  availabilityDomain?: string
+  faultDomain?: string
+  region?: string
+  compartmentId?: string
+  imageId?: string
 }>
 type Compartment = Readonly<{ id: string; lifecycleState?: string }>
 type Attachment = Readonly<{ instanceId?: string; vnicId?: string; lifecycleState?: string }>
@@ -83,10 +91,21 @@ type Vnic = Readonly<{
   privateIp?: string | null
   publicIp?: string | null
   ipv6Addresses?: readonly string[] | null
+  id?: string
+  hostnameLabel?: string
 }>
 
-const ofInstances = `
-  id:instance_id displayName:instance_name lifecycleState:instance_state shape:instance_shape availabilityDomain faultDomain region compartmentId imageId`
+const instanceMeta = (instance: Instance): Meta => ({
+  instance_id: instance.id,
+  instance_name: instance.displayName,
+  instance_state: instance.lifecycleState,
+  instance_shape: instance.shape,
+  availability_domain: instance.availabilityDomain,
+  fault_domain: instance.faultDomain,
+  region: instance.region,
+  compartment_id: instance.compartmentId,
+  image_id: instance.imageId,
+})
 
 /** Oracle accepts about 20 requests per second and user. */
 const requestsMax = 10
@@ -181,8 +200,11 @@ function targetOf(instance: Instance, vnic: Vnic | null, tenancy: string, port: 
       '__meta_oci_',
       hostPort(address, port),
       {
-        ...fieldsOf(instance, ofInstances),
-        ...fieldsOf(vnic ?? {}, 'id:vnic_id privateIp publicIp hostnameLabel'),
+        ...instanceMeta(instance),
+        vnic_id: vnic?.id,
+        private_ip: vnic?.privateIp,
+        public_ip: vnic?.publicIp,
+        hostname_label: vnic?.hostnameLabel,
         tenancy_id: tenancy,
         ipv6_addresses: listed(ipv6),
       },

@@ -6,7 +6,7 @@ import { type Cloud, openstackLogin } from '../../../core/cloud/openstack.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels } from '../meta-labels.ts'
+import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['hypervisor', 'instance', 'loadbalancer'], (name) => `unknown OpenStack SD role ${quote(name)}`)
 
@@ -55,10 +55,32 @@ type Server = Readonly<{
   image?: Readonly<{ id?: string }> | ''
   metadata?: Readonly<Record<string, string>>
   addresses?: Readonly<Record<string, readonly Readonly<{ addr?: string }>[]>>
+  status?: string
+  name?: string
+  tenant_id?: string
+  user_id?: string
 }>
-type Hypervisor = Readonly<{ host_ip?: string }>
+type Hypervisor = Readonly<{
+  host_ip?: string
+  id?: string
+  hypervisor_hostname?: string
+  status?: string
+  state?: string
+  hypervisor_type?: string
+}>
 type FloatingIp = Readonly<{ port_id?: string | null; fixed_ip_address?: string | null; floating_ip_address: string }>
-type LoadBalancer = Readonly<{ id: string; vip_address?: string; vip_port_id?: string; tags?: readonly string[] }>
+type LoadBalancer = Readonly<{
+  id: string
+  vip_address?: string
+  vip_port_id?: string
+  tags?: readonly string[]
+  name?: string
+  operating_status?: string
+  provisioning_status?: string
+  availability_zone?: string
+  provider?: string
+  project_id?: string
+}>
 type Listener = Readonly<{
   protocol?: string
   protocol_port?: number
@@ -66,8 +88,25 @@ type Listener = Readonly<{
 }>
 
 const prefix = '__meta_openstack_'
-const ofHypervisors = 'id hypervisor_hostname:hostname host_ip status state hypervisor_type:type'
-const ofBalancers = 'id name operating_status provisioning_status availability_zone vip_address:vip provider'
+
+const hypervisorMeta = (hypervisor: Hypervisor): Meta => ({
+  hypervisor_id: hypervisor.id,
+  hypervisor_hostname: hypervisor.hypervisor_hostname,
+  hypervisor_host_ip: hypervisor.host_ip,
+  hypervisor_status: hypervisor.status,
+  hypervisor_state: hypervisor.state,
+  hypervisor_type: hypervisor.hypervisor_type,
+})
+
+const balancerMeta = (balancer: LoadBalancer): Meta => ({
+  loadbalancer_id: balancer.id,
+  loadbalancer_name: balancer.name,
+  loadbalancer_operating_status: balancer.operating_status,
+  loadbalancer_provisioning_status: balancer.provisioning_status,
+  loadbalancer_availability_zone: balancer.availability_zone,
+  loadbalancer_vip: balancer.vip_address,
+  loadbalancer_provider: balancer.provider,
+})
 
 function open(options: OpenstackDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const login = openstackLogin(options, ports)
@@ -78,7 +117,7 @@ function open(options: OpenstackDiscovery, config: string, ports: DiscoveryPorts
 
 async function hypervisors(cloud: Cloud, { port }: OpenstackDiscovery): Promise<Labels[]> {
   return (await cloud.list<Hypervisor>('compute', '/os-hypervisors/detail', 'hypervisors')).map((one) =>
-    targetLabels(prefix, hostPort(one.host_ip ?? '', port), fieldsOf(one, ofHypervisors, 'hypervisor_')),
+    targetLabels(prefix, hostPort(one.host_ip ?? '', port), hypervisorMeta(one)),
   )
 }
 
@@ -106,7 +145,11 @@ async function instances(cloud: Cloud, { port, allTenants }: OpenstackDiscovery)
     const flavor = server.flavor?.original_name ?? server.flavor?.id
     if (flavor === undefined) return []
     const common = {
-      ...fieldsOf(server, 'id:instance_id status:instance_status name:instance_name tenant_id:project_id user_id'),
+      instance_id: server.id,
+      instance_status: server.status,
+      instance_name: server.name,
+      project_id: server.tenant_id,
+      user_id: server.user_id,
       instance_flavor: flavor,
       instance_image: server.image === '' ? '' : server.image?.id,
       ...keyed('tag_', server.metadata),
@@ -138,8 +181,8 @@ async function loadBalancers(cloud: Cloud): Promise<Labels[]> {
     if (listener === undefined) return []
     return [
       targetLabels(prefix, hostPort(balancer.vip_address ?? '', listener.protocol_port ?? 0), {
-        ...fieldsOf(balancer, ofBalancers, 'loadbalancer_'),
-        ...fieldsOf(balancer, 'project_id'),
+        ...balancerMeta(balancer),
+        project_id: balancer.project_id,
         loadbalancer_floating_ip: balancer.vip_port_id && floating.get(balancer.vip_port_id),
         loadbalancer_tags: balancer.tags?.join(','),
       }),

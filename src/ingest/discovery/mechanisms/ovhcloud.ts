@@ -10,7 +10,7 @@ import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, merged, targetLabels } from '../meta-labels.ts'
+import { merged, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = discoverySection('ovhcloud', {
   fields: {
@@ -35,13 +35,69 @@ type OvhcloudDiscovery = OptionsOf<typeof section>
 
 export const ovhcloudDiscovery = { ...section, open }
 
-type Server = Readonly<{ name?: string; model?: Readonly<{ datacenter?: readonly string[] | null }> }>
+type Server = Readonly<{
+  name?: string
+  model?: Readonly<{
+    datacenter?: readonly string[] | null
+    offer?: string
+    vcore?: number
+    maximumAdditionnalIp?: number
+    version?: string
+    name?: string
+    disk?: number
+    memory?: number
+  }>
+  zone?: string
+  displayName?: string
+  cluster?: string
+  state?: string
+  netbootMode?: string
+  memoryLimit?: number
+  offerType?: string
+  vcore?: number
+  commercialRange?: string
+  linkSpeed?: number
+  rack?: string
+  noIntervention?: boolean
+  os?: string
+  supportLevel?: string
+  serverId?: number
+  reverse?: string
+  datacenter?: string
+}>
 
-const ofDedicated = `
-  state commercialRange linkSpeed=0 rack noIntervention=false os supportLevel serverId=0 reverse datacenter name`
-const ofVps = `
-  model.offer:offer model.vcore=0 model.maximumAdditionnalIp:maximum_additional_ip=0 model.version:version model.name model.disk:disk=0 model.memory:memory=0
-  zone displayName cluster state name netbootMode memoryLimit=0 offerType vcore=0`
+const dedicatedMeta = (server: Server): Meta => ({
+  state: server.state,
+  commercial_range: server.commercialRange,
+  link_speed: server.linkSpeed ?? 0,
+  rack: server.rack,
+  no_intervention: server.noIntervention ?? false,
+  os: server.os,
+  support_level: server.supportLevel,
+  server_id: server.serverId ?? 0,
+  reverse: server.reverse,
+  datacenter: server.datacenter,
+  name: server.name,
+})
+
+const vpMeta = (server: Server): Meta => ({
+  offer: server.model?.offer,
+  model_vcore: server.model?.vcore ?? 0,
+  maximum_additional_ip: server.model?.maximumAdditionnalIp ?? 0,
+  version: server.model?.version,
+  model_name: server.model?.name,
+  disk: server.model?.disk ?? 0,
+  memory: server.model?.memory ?? 0,
+  zone: server.zone,
+  display_name: server.displayName,
+  cluster: server.cluster,
+  state: server.state,
+  name: server.name,
+  netboot_mode: server.netbootMode,
+  memory_limit: server.memoryLimit ?? 0,
+  offer_type: server.offerType,
+  vcore: server.vcore ?? 0,
+})
 
 const endpoints: Readonly<Record<string, string>> = {
   'ovh-eu': 'https://eu.api.ovh.com/1.0',
@@ -108,8 +164,8 @@ function addressesOf(list: readonly string[]): Ips {
 function targetOf(server: Server, service: OvhcloudDiscovery['service'], ips: Ips): Labels {
   const meta =
     service === 'vps'
-      ? { ...fieldsOf(server, ofVps), datacenter: `[${(server.model?.datacenter ?? []).join(' ')}]` }
-      : fieldsOf(server, ofDedicated)
+      ? { ...vpMeta(server), datacenter: `[${(server.model?.datacenter ?? []).join(' ')}]` }
+      : dedicatedMeta(server)
   const target = targetLabels(`__meta_ovhcloud_${service}_`, ips.ipv4 || ips.ipv6, meta, ips)
   return merged(target, labelsFrom([['instance', server.name ?? '']]))
 }

@@ -7,7 +7,7 @@ import { checkWebUrl, httpSection, type OptionsOf, withHttp } from '../section.t
 import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, listed, sanitized, targetLabels } from '../meta-labels.ts'
+import { hostPort, listed, sanitized, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('puppetdb', {
   fields: withHttp(
@@ -33,6 +33,12 @@ type Resource = Readonly<{
   certname?: string
   tags?: readonly string[] | null
   parameters?: Readonly<Record<string, unknown>> | null
+  resource?: string
+  type?: string
+  title?: string
+  exported?: boolean
+  file?: string
+  environment?: string
 }>
 
 function open(options: PuppetdbDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
@@ -54,7 +60,15 @@ function open(options: PuppetdbDiscovery, config: string, ports: DiscoveryPorts)
         '__meta_puppetdb_',
         hostPort(resource.certname ?? '', port),
         { query, tags: listed(resource.tags) },
-        fieldsOf(resource, 'certname resource type title exported=false file environment'),
+        {
+          certname: resource.certname,
+          resource: resource.resource,
+          type: resource.type,
+          title: resource.title,
+          exported: resource.exported ?? false,
+          file: resource.file,
+          environment: resource.environment,
+        },
         includeParameters ? parameters('parameter_', resource.parameters ?? {}) : {},
       ),
     )

@@ -3,7 +3,7 @@ import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
-import { metaOf } from '../aws/fields.ts'
+import { metaOf, type Elements } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency, filters } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
@@ -21,25 +21,123 @@ export type RdsDiscovery = OptionsOf<typeof section>
 
 export const rdsDiscovery = { ...section, open }
 
-const ofBoth = `
-  ActivityStreamKinesisStreamName ActivityStreamKmsKeyId ActivityStreamMode ActivityStreamStatus AllocatedStorage AutoMinorVersionUpgrade AutomaticRestartTime
-  AwsBackupRecoveryPointArn BackupRetentionPeriod CharacterSetName CopyTagsToSnapshot DBSystemId DatabaseInsightsMode DeletionProtection Engine
-  EngineLifecycleSupport EngineVersion IAMDatabaseAuthenticationEnabled Iops KmsKeyId LatestRestorableTime MasterUsername MonitoringInterval MonitoringRoleArn
-  MultiAZ NetworkType PercentProgress PerformanceInsightsEnabled PerformanceInsightsKMSKeyId PerformanceInsightsRetentionPeriod PreferredBackupWindow
-  PreferredMaintenanceWindow PubliclyAccessible StorageEncrypted StorageEncryptionType StorageThroughput StorageType UpgradeRolloutOrder`
-const ofClusters = `${ofBoth}
-  BacktrackConsumedChangeRecords BacktrackWindow Capacity CloneGroupId ClusterCreateTime ClusterScalabilityType CrossAccountClone DBClusterArn:arn
-  DBClusterIdentifier:identifier DBClusterInstanceClass:instance_class DBClusterParameterGroup:parameter_group DBSubnetGroup:subnet_group DatabaseName
-  DbClusterResourceId:resource_id EarliestBacktrackTime EarliestRestorableTime Endpoint EngineMode GlobalClusterIdentifier GlobalWriteForwardingRequested
-  GlobalWriteForwardingStatus HostedZoneId HttpEndpointEnabled IOOptimizedNextAllowedModificationTime LocalWriteForwardingStatus Port ReaderEndpoint
-  ReplicationSourceIdentifier ServerlessV2PlatformVersion Status`
-const ofInstances = `${ofBoth}
-  ActivityStreamEngineNativeAuditFieldsIncluded ActivityStreamPolicyStatus AutomationMode AvailabilityZone BackupTarget CACertificateIdentifier
-  CustomIamInstanceProfile CustomerOwnedIpEnabled DBClusterIdentifier DBInstanceArn:arn DBInstanceClass:class DBInstanceIdentifier:identifier
-  DBInstanceStatus:status DBName DbInstancePort:port DbiResourceId:resource_id DedicatedLogVolume EnhancedMonitoringResourceArn InstanceCreateTime
-  IsStorageConfigUpgradeAvailable LicenseModel MaxAllocatedStorage MultiTenant NcharCharacterSetName PromotionTier ReadReplicaSourceDBClusterIdentifier
-  ReadReplicaSourceDBInstanceIdentifier ReplicaMode ResumeFullAutomationModeTime SecondaryAvailabilityZone StorageVolumeStatus TdeCredentialArn Timezone`
-const ofEndpoints = 'Address HostedZoneId Port'
+const commonElements: Elements = {
+  activity_stream_kinesis_stream_name: 'ActivityStreamKinesisStreamName',
+  activity_stream_kms_key_id: 'ActivityStreamKmsKeyId',
+  activity_stream_mode: 'ActivityStreamMode',
+  activity_stream_status: 'ActivityStreamStatus',
+  allocated_storage: 'AllocatedStorage',
+  auto_minor_version_upgrade: 'AutoMinorVersionUpgrade',
+  automatic_restart_time: 'AutomaticRestartTime',
+  aws_backup_recovery_point_arn: 'AwsBackupRecoveryPointArn',
+  backup_retention_period: 'BackupRetentionPeriod',
+  character_set_name: 'CharacterSetName',
+  copy_tags_to_snapshot: 'CopyTagsToSnapshot',
+  db_system_id: 'DBSystemId',
+  database_insights_mode: 'DatabaseInsightsMode',
+  deletion_protection: 'DeletionProtection',
+  engine: 'Engine',
+  engine_lifecycle_support: 'EngineLifecycleSupport',
+  engine_version: 'EngineVersion',
+  iam_database_authentication_enabled: 'IAMDatabaseAuthenticationEnabled',
+  iops: 'Iops',
+  kms_key_id: 'KmsKeyId',
+  latest_restorable_time: 'LatestRestorableTime',
+  master_username: 'MasterUsername',
+  monitoring_interval: 'MonitoringInterval',
+  monitoring_role_arn: 'MonitoringRoleArn',
+  multi_az: 'MultiAZ',
+  network_type: 'NetworkType',
+  percent_progress: 'PercentProgress',
+  performance_insights_enabled: 'PerformanceInsightsEnabled',
+  performance_insights_kms_key_id: 'PerformanceInsightsKMSKeyId',
+  performance_insights_retention_period: 'PerformanceInsightsRetentionPeriod',
+  preferred_backup_window: 'PreferredBackupWindow',
+  preferred_maintenance_window: 'PreferredMaintenanceWindow',
+  publicly_accessible: 'PubliclyAccessible',
+  storage_encrypted: 'StorageEncrypted',
+  storage_encryption_type: 'StorageEncryptionType',
+  storage_throughput: 'StorageThroughput',
+  storage_type: 'StorageType',
+  upgrade_rollout_order: 'UpgradeRolloutOrder',
+}
+
+const clusterElements: Elements = {
+  ...commonElements,
+  backtrack_consumed_change_records: 'BacktrackConsumedChangeRecords',
+  backtrack_window: 'BacktrackWindow',
+  capacity: 'Capacity',
+  clone_group_id: 'CloneGroupId',
+  cluster_create_time: 'ClusterCreateTime',
+  cluster_scalability_type: 'ClusterScalabilityType',
+  cross_account_clone: 'CrossAccountClone',
+  arn: 'DBClusterArn',
+  identifier: 'DBClusterIdentifier',
+  instance_class: 'DBClusterInstanceClass',
+  parameter_group: 'DBClusterParameterGroup',
+  subnet_group: 'DBSubnetGroup',
+  database_name: 'DatabaseName',
+  resource_id: 'DbClusterResourceId',
+  earliest_backtrack_time: 'EarliestBacktrackTime',
+  earliest_restorable_time: 'EarliestRestorableTime',
+  endpoint: 'Endpoint',
+  engine_mode: 'EngineMode',
+  global_cluster_identifier: 'GlobalClusterIdentifier',
+  global_write_forwarding_requested: 'GlobalWriteForwardingRequested',
+  global_write_forwarding_status: 'GlobalWriteForwardingStatus',
+  hosted_zone_id: 'HostedZoneId',
+  http_endpoint_enabled: 'HttpEndpointEnabled',
+  io_optimized_next_allowed_modification_time: 'IOOptimizedNextAllowedModificationTime',
+  local_write_forwarding_status: 'LocalWriteForwardingStatus',
+  port: 'Port',
+  reader_endpoint: 'ReaderEndpoint',
+  replication_source_identifier: 'ReplicationSourceIdentifier',
+  serverless_v2_platform_version: 'ServerlessV2PlatformVersion',
+  status: 'Status',
+}
+
+const instanceElements: Elements = {
+  ...commonElements,
+  activity_stream_engine_native_audit_fields_included: 'ActivityStreamEngineNativeAuditFieldsIncluded',
+  activity_stream_policy_status: 'ActivityStreamPolicyStatus',
+  automation_mode: 'AutomationMode',
+  availability_zone: 'AvailabilityZone',
+  backup_target: 'BackupTarget',
+  ca_certificate_identifier: 'CACertificateIdentifier',
+  custom_iam_instance_profile: 'CustomIamInstanceProfile',
+  customer_owned_ip_enabled: 'CustomerOwnedIpEnabled',
+  db_cluster_identifier: 'DBClusterIdentifier',
+  arn: 'DBInstanceArn',
+  class: 'DBInstanceClass',
+  identifier: 'DBInstanceIdentifier',
+  status: 'DBInstanceStatus',
+  db_name: 'DBName',
+  port: 'DbInstancePort',
+  resource_id: 'DbiResourceId',
+  dedicated_log_volume: 'DedicatedLogVolume',
+  enhanced_monitoring_resource_arn: 'EnhancedMonitoringResourceArn',
+  instance_create_time: 'InstanceCreateTime',
+  is_storage_config_upgrade_available: 'IsStorageConfigUpgradeAvailable',
+  license_model: 'LicenseModel',
+  max_allocated_storage: 'MaxAllocatedStorage',
+  multi_tenant: 'MultiTenant',
+  nchar_character_set_name: 'NcharCharacterSetName',
+  promotion_tier: 'PromotionTier',
+  read_replica_source_db_cluster_identifier: 'ReadReplicaSourceDBClusterIdentifier',
+  read_replica_source_db_instance_identifier: 'ReadReplicaSourceDBInstanceIdentifier',
+  replica_mode: 'ReplicaMode',
+  resume_full_automation_mode_time: 'ResumeFullAutomationModeTime',
+  secondary_availability_zone: 'SecondaryAvailabilityZone',
+  storage_volume_status: 'StorageVolumeStatus',
+  tde_credential_arn: 'TdeCredentialArn',
+  timezone: 'Timezone',
+}
+
+const endpointElements: Elements = {
+  address: 'Address',
+  hosted_zone_id: 'HostedZoneId',
+  port: 'Port',
+}
 
 function open(options: RdsDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
@@ -67,7 +165,7 @@ function open(options: RdsDiscovery, config: string, ports: DiscoveryPorts): Mec
 
 function targetsOf(cluster: Xml, instances: readonly Xml[], port: number): Labels[] {
   const tags = (start: string, of: Xml): Meta => tagged(start, xmlTags(of.get('TagList').all('Tag')))
-  const common = { ...metaOf(cluster, ofClusters, 'cluster_'), ...tags('cluster_tag_', cluster) }
+  const common = { ...metaOf(cluster, clusterElements, 'cluster_'), ...tags('cluster_tag_', cluster) }
   const members = cluster.get('DBClusterMembers').all('DBClusterMember')
   const isWriter = new Map(
     members.map((member) => [member.get('DBInstanceIdentifier').text, member.get('IsClusterWriter').text]),
@@ -80,9 +178,9 @@ function targetsOf(cluster: Xml, instances: readonly Xml[], port: number): Label
       '__meta_rds_',
       address === '' || endpoint.get('Port').text === '' ? '' : hostPort(address, port),
       common,
-      metaOf(instance, ofInstances, 'instance_'),
-      metaOf(endpoint, ofEndpoints, 'instance_endpoint_'),
-      metaOf(instance.get('ListenerEndpoint'), ofEndpoints, 'instance_listener_endpoint_'),
+      metaOf(instance, instanceElements, 'instance_'),
+      metaOf(endpoint, endpointElements, 'instance_endpoint_'),
+      metaOf(instance.get('ListenerEndpoint'), endpointElements, 'instance_listener_endpoint_'),
       {
         instance_is_cluster_writer: isWriter.get(instance.get('DBInstanceIdentifier').text),
         instance_subnet_group: instance.get('DBSubnetGroup', 'DBSubnetGroupName').text,

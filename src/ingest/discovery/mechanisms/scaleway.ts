@@ -17,7 +17,7 @@ import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, wit
 import { type Api, listIn, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['instance', 'baremetal'], (name) => `unknown role ${quote(name)}`)
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i
@@ -75,6 +75,17 @@ type Instance = Readonly<{
   ipv6?: Address | null
   private_ip?: string | null
   private_nics?: readonly Readonly<{ id?: string }>[] | null
+  boot_type?: string
+  hostname?: string
+  id?: string
+  image?: Readonly<{ arch?: string; id?: string; name?: string }> | null
+  location?: Readonly<{ cluster_id?: string; hypervisor_id?: string; node_id?: string }> | null
+  name?: string
+  organization?: string
+  project?: string
+  security_group?: Readonly<{ id?: string; name?: string }> | null
+  state?: string
+  commercial_type?: string
 }>
 type PrivateIp = Readonly<{ address?: string; is_ipv6?: boolean; resource?: Readonly<{ id?: string }> | null }>
 type Machine = Readonly<{
@@ -82,11 +93,33 @@ type Machine = Readonly<{
   install?: Readonly<{ os_id?: string }> | null
   tags?: readonly string[] | null
   ips?: readonly Readonly<{ address?: string; version?: string }>[] | null
+  id?: string
+  name?: string
+  project_id?: string
+  status?: string
+  zone?: string
 }>
 
-const ofInstances = `
-  boot_type hostname id image.arch image.id image.name location.cluster_id location.hypervisor_id location.node_id name organization:organization_id
-  project:project_id ipv6.address:public_ipv6 security_group.id security_group.name state:status commercial_type:type zone`
+const instanceMeta = (server: Instance): Meta => ({
+  boot_type: server.boot_type,
+  hostname: server.hostname,
+  id: server.id,
+  image_arch: server.image?.arch,
+  image_id: server.image?.id,
+  image_name: server.image?.name,
+  location_cluster_id: server.location?.cluster_id,
+  location_hypervisor_id: server.location?.hypervisor_id,
+  location_node_id: server.location?.node_id,
+  name: server.name,
+  organization_id: server.organization,
+  project_id: server.project,
+  public_ipv6: server.ipv6?.address,
+  security_group_id: server.security_group?.id,
+  security_group_name: server.security_group?.name,
+  status: server.state,
+  type: server.commercial_type,
+  zone: server.zone,
+})
 
 function open(options: ScalewayDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { secretKey, secretKeyFile, http } = options
@@ -150,7 +183,7 @@ async function instances(
     const address = known || ofNic
     if (!address) return []
     return [
-      targetLabels('__meta_scaleway_instance_', hostPort(address, port), fieldsOf(server, ofInstances), {
+      targetLabels('__meta_scaleway_instance_', hostPort(address, port), instanceMeta(server), {
         private_ipv4: server.private_ip || ofNic,
         public_ipv4: server.public_ip?.family === 'inet6' ? '' : publicIp,
         public_ipv4_addresses: listed(addresses('inet')),
@@ -177,7 +210,11 @@ async function machines(
     const address = ip('IPv4') || ip('IPv6')
     const system = systems.find(({ id }) => id === server.install?.os_id)
     return targetLabels('__meta_scaleway_baremetal_', address === '' ? '' : hostPort(address, port), {
-      ...fieldsOf(server, 'id name project_id status zone'),
+      id: server.id,
+      name: server.name,
+      project_id: server.project_id,
+      status: server.status,
+      zone: server.zone,
       public_ipv4: ip('IPv4'),
       public_ipv6: ip('IPv6'),
       os_name: system?.name,

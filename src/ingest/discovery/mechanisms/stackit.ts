@@ -10,7 +10,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listIn, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels } from '../meta-labels.ts'
+import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('stackit', {
   fields: withHttp(
@@ -42,6 +42,12 @@ export const stackitDiscovery = { ...section, open }
 type Server = Readonly<{
   labels?: Readonly<Record<string, unknown>> | null
   nics?: readonly Readonly<{ networkName?: string; ipv4?: string | null; publicIp?: string | null }>[] | null
+  id?: string
+  name?: string
+  availabilityZone?: string
+  status?: string
+  powerStatus?: string
+  machineType?: string
 }>
 /** The key of a service account, in the format of STACKIT's portal. */
 type AccountKey = Readonly<{
@@ -80,7 +86,14 @@ function targetOf(server: Server, project: string, port: number): Labels[] {
       '__meta_stackit_',
       hostPort(address, port),
       { project, public_ipv4: publicIp },
-      fieldsOf(server, 'id name availabilityZone status powerStatus machineType:type'),
+      {
+        id: server.id,
+        name: server.name,
+        availability_zone: server.availabilityZone,
+        status: server.status,
+        power_status: server.powerStatus,
+        type: server.machineType,
+      },
       keyed(
         'private_ipv4_',
         Object.fromEntries(nics.flatMap(({ networkName = '', ipv4 }) => (ipv4 ? [[networkName, ipv4]] : []))),

@@ -5,7 +5,7 @@ import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, listed, targetLabels } from '../meta-labels.ts'
+import { listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = discoverySection('triton', {
   fields: {
@@ -40,11 +40,23 @@ type TritonDiscovery = OptionsOf<typeof section>
 
 export const tritonDiscovery = { ...section, open }
 
-type Container = Readonly<{ groups?: readonly string[] | null; vm_uuid: string }>
-type Node = Readonly<{ server_uuid: string }>
+type Container = Readonly<{
+  groups?: readonly string[] | null
+  vm_uuid: string
+  vm_alias?: string
+  vm_brand?: string
+  vm_image_uuid?: string
+  server_uuid?: string
+}>
+type Node = Readonly<{ server_uuid: string; server_hostname?: string }>
 
-const ofContainers =
-  'vm_uuid:machine_id vm_alias:machine_alias vm_brand:machine_brand vm_image_uuid:machine_image server_uuid:server_id'
+const containerMeta = (container: Container): Meta => ({
+  machine_id: container.vm_uuid,
+  machine_alias: container.vm_alias,
+  machine_brand: container.vm_brand,
+  machine_image: container.vm_image_uuid,
+  server_id: container.server_uuid,
+})
 
 function open(options: TritonDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { role, endpoint, port, version, groups, dnsSuffix, tls } = options
@@ -56,15 +68,14 @@ function open(options: TritonDiscovery, config: string, ports: DiscoveryPorts): 
     const response = await api.json<unknown>(url)
     if (role === 'cn') {
       return listIn<Node>(response, 'cns').map((node) =>
-        targetLabels(
-          '__meta_triton_',
-          address(node.server_uuid),
-          fieldsOf(node, 'server_uuid:machine_id server_hostname:machine_alias'),
-        ),
+        targetLabels('__meta_triton_', address(node.server_uuid), {
+          machine_id: node.server_uuid,
+          machine_alias: node.server_hostname,
+        }),
       )
     }
     return listIn<Container>(response, 'containers').map((container) =>
-      targetLabels('__meta_triton_', address(container.vm_uuid), fieldsOf(container, ofContainers), {
+      targetLabels('__meta_triton_', address(container.vm_uuid), containerMeta(container), {
         groups: listed(container.groups),
       }),
     )

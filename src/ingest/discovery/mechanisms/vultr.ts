@@ -5,7 +5,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('vultr', {
   fields: withHttp({}, { refresh_interval: alwaysPrinted(duration(), 60_000), port: alwaysPrinted(int(), 80) }),
@@ -14,7 +14,25 @@ type VultrDiscovery = OptionsOf<typeof section>
 
 export const vultrDiscovery = { ...section, open }
 
-type Instance = Readonly<{ main_ip?: string; features?: readonly string[] | null; tags?: readonly string[] | null }>
+type Instance = Readonly<{
+  main_ip?: string
+  features?: readonly string[] | null
+  tags?: readonly string[] | null
+  id?: string
+  label?: string
+  os?: string
+  os_id?: number
+  region?: string
+  plan?: string
+  v6_main_ip?: string
+  internal_ip?: string
+  hostname?: string
+  server_status?: string
+  vcpu_count?: number
+  ram?: number
+  allowed_bandwidth?: number
+  disk?: number
+}>
 type ApiResponse = Readonly<{
   instances?: readonly Instance[] | null
   meta?: Readonly<{ links?: Readonly<{ next?: string }> }>
@@ -35,16 +53,25 @@ function open(options: VultrDiscovery, config: string, ports: DiscoveryPorts): M
   })
 }
 
-const ofInstances = `
-  id label os os_id=0 region plan main_ip v6_main_ip:main_ipv6 internal_ip hostname server_status vcpu_count=0 ram:ram_mb=0
-  allowed_bandwidth:allowed_bandwidth_gb=0 disk:disk_gb=0`
+const instanceMeta = (instance: Instance): Meta => ({
+  id: instance.id,
+  label: instance.label,
+  os: instance.os,
+  os_id: instance.os_id ?? 0,
+  region: instance.region,
+  plan: instance.plan,
+  main_ip: instance.main_ip,
+  main_ipv6: instance.v6_main_ip,
+  internal_ip: instance.internal_ip,
+  hostname: instance.hostname,
+  server_status: instance.server_status,
+  vcpu_count: instance.vcpu_count ?? 0,
+  ram_mb: instance.ram ?? 0,
+  allowed_bandwidth_gb: instance.allowed_bandwidth ?? 0,
+  disk_gb: instance.disk ?? 0,
+})
 
 function targetOf(instance: Instance, port: number): Labels {
   const lists = { features: listed(instance.features), tags: listed(instance.tags) }
-  return targetLabels(
-    '__meta_vultr_instance_',
-    hostPort(instance.main_ip ?? '', port),
-    fieldsOf(instance, ofInstances),
-    lists,
-  )
+  return targetLabels('__meta_vultr_instance_', hostPort(instance.main_ip ?? '', port), instanceMeta(instance), lists)
 }
