@@ -1,5 +1,7 @@
 // The part of MessagePack that memberlist uses: maps of named fields. Its encoder writes both texts and bytes in the
 // old "raw" form, so both are read as bytes, and the readers of text fields decode them.
+//
+// msgpackr cannot take this file's place: it would read that form as UTF-8, and so damage addresses and other bytes.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { utf8Bytes, type ByteWriter } from '../../src/core/base/bytes.ts'
 

@@ -65,7 +65,7 @@ afterAll(async () => {
   remove()
 })
 
-it('answers, what is loaded on demand included', async () => {
+it('serves requests, also those whose code is loaded on demand', async () => {
   expect(await server.value('vector(1)')).toBe(1)
   // a parameter that needs the router, and a file of the inspector's
   expect(await server.api('label/a.b/values')).toEqual([])
@@ -112,8 +112,8 @@ it('has the Kafka client with its WebAssembly, and needs no package for it', { t
   expect(request, child.log).toContain('my-client')
 })
 
-it('finds the code of all a start loads as the build has kept it', async () => {
-  const kept = (): number[] =>
+it('starts from the compiled code of the build, and compiles nothing again', async () => {
+  const changeTimes = (): number[] =>
     [
       'serve/main',
       'serve/start',
@@ -125,10 +125,10 @@ it('finds the code of all a start loads as the build has kept it', async () => {
       'worker',
       'tool/main',
     ].map((name) => statSync(join(image, `dist/cli/${name}.cjs.code`)).mtimeMs)
-  const before = kept()
-  // what finds none, or cannot use what it finds, keeps its own at its end at the latest
+  const before = changeTimes()
+  // A program without usable compiled code would write its own, at the latest when it ends
   await server.stop()
-  expect(kept()).toEqual(before)
+  expect(changeTimes()).toEqual(before)
   server = await home.start()
 })
 

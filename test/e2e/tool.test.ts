@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { temporaryDirectory } from '../support/processes.ts'
 import { node, program, ServerHome } from '../support/server.ts'
 
@@ -50,70 +50,203 @@ function run(argv: readonly string[], input = ''): { code: number | null; out: s
   return { code: status, out: stdout, err: stderr }
 }
 
-type Row = readonly [argv: readonly string[], code: number, out: RegExp, err: RegExp, input?: string]
-const nothing = /^$/
+/** By default, a command succeeds and prints nothing. */
+type Row = Readonly<{ argv: readonly string[]; input?: string; code?: number; out?: RegExp; err?: RegExp }>
+
+function check({ argv, input, code = 0, out = /^$/, err = /^$/ }: Row): void {
+  const result = run(argv, input)
+  expect(result).toEqual({ code, out: expect.stringMatching(out), err: expect.stringMatching(err) })
+  expect(result.err).not.toMatch(/BUG|\n\s+at /)
+}
+
 const rows: readonly Row[] = [
-  [['check', 'config', file('prometheus.yml')], 0, /SUCCESS: 1 rule files found[^]*SUCCESS: .* is valid prometheus config file syntax[^]*SUCCESS: 2 rules found/, nothing],
-  [['check', 'config', '--syntax-only', file('prometheus.yml')], 0, /SUCCESS/, nothing],
-  [['check', 'config', file('bad.yml')], 1, /Checking/, /FAILED: .*bad\.yml:1:28: .*not a valid duration/],
-  [['check', 'rules', file('rules.yml')], 0, /SUCCESS: 2 rules found/, nothing],
-  [['check', 'rules'], 0, /Checking standard input\n {2}SUCCESS: 1 rules found/, nothing, 'groups: [{ name: g, rules: [{ record: r, expr: a }] }]'],
-  [['check', 'rules', file('twice.yml')], 0, /Checking/, /1 duplicate rule\(s\) found/],
-  [['check', 'rules', '--lint-fatal', file('twice.yml')], 3, /Checking/, /1 duplicate rule\(s\) found/],
-  [['check', 'metrics'], 0, nothing, nothing, '# HELP a_total A.\n# TYPE a_total counter\na_total 1\n'],
-  [['check', 'metrics'], 3, nothing, /no help text/, '# TYPE a_total counter\na_total 1\n'],
-  [['check', 'metrics', '--lint=none', '--extended'], 0, /a_total +1 +100\.00%/, nothing, 'a_total 1\n'],
-  [['check', 'web-config', file('web.yml')], 1, nothing, /FAILED/],
-  [['check', 'service-discovery', file('prometheus.yml'), 'j'], 0, /"x": "y"/, nothing],
-  [['check', 'service-discovery', '--timeout=500ms', file('far.yml'), 'j'], 0, /^\[\]\n$/, /^Error retrieving datacenter name .*connection refused.*\n$/],
-  [['check', 'ready', '--url', 'http://127.0.0.1:1'], 1, nothing, /FAILED: .*connection refused/],
-  [['query', 'instant', 'http://127.0.0.1:1', 'up'], 1, nothing, /query error: .*connection refused/],
-  [['query', 'series', 'http://127.0.0.1:1'], 1, nothing, /required option '--match <selector>' not specified/],
-  [['query', '-o', 'xml', 'instant', 'http://127.0.0.1:1', 'up'], 1, nothing, /Allowed choices are promql, json/],
-  [['test', 'rules', file('test.yml')], 0, /SUCCESS/, nothing],
-  [['test', '--junit', join(directory, 'junit.xml'), 'rules', file('wrong.yml')], 1, /./s, /FAILED[^]*exp:[^]*2E\+00[^]*got:[^]*1E\+00/],
-  [['test', 'promql', file('script.test')], 0, /1 passed, 0 failed/, nothing],
-  [['tsdb', 'create-blocks-from', 'openmetrics', file('a.om'), data], 0, /BLOCK ULID/, nothing],
-  [['tsdb', 'list', data], 0, /1700000000000 +1700000060001/, nothing],
-  [['tsdb', 'list', '-r', data], 0, /2023-11-14 22:13:20 \+0000 UTC/, nothing],
-  [['tsdb', 'dump', '--match', '{a="1"}', '--min-time', '1700000000001', data], 0, /^\{__name__="m", a="1"\} 3 1700000060000\n$/, nothing],
-  [['tsdb', 'dump-openmetrics', data], 0, /^m\{a="1"\} 1 .*\n[^]*# EOF\n$/, nothing],
-  [['tsdb', 'analyze', data], 0, /Total Series: 2/, nothing],
-  [['tsdb', 'list', join(directory, 'nowhere')], 1, nothing, /nowhere.*no such file/],
-  [['tsdb', 'create-blocks-from', 'rules', '--start', '0', '--end', '7200', '--url', 'http://127.0.0.1:1', '--output-dir', data, file('rules.yml')], 1, nothing, /connection refused/],
-  [['tsdb', 'create-blocks-from', 'openmetrics', file('nowhere.om'), data], 1, nothing, /^cannot open .*nowhere\.om: no such file or directory\n$/],
-  [['tsdb', 'create-blocks-from', 'rules', '--start', '0', '--end', '7200', '--url', 'http://127.0.0.1:1', '--output-dir', data, file('rules.yml')], 1, nothing, /^processing group .*rules\.yml;g\nprocessing rule 0 r\n/],
-  [['tsdb', 'dump', '--match={}', data], 0, nothing, nothing],
-  [['tsdb', 'bench', 'write', '--out', join(directory, 'bench'), '--metrics=2', '--scrapes=250', file('series.json')], 0, /^>> start stage=readData\n>> completed stage=readData duration=\S+s\n>> start stage=ingestScrapes\ningestion completed\n>> completed stage=ingestScrapes duration=\S+s\n > total samples: 500\n > samples\/sec: \S+\n>> start stage=stopStorage\n>> completed stage=stopStorage duration=\S+s\n$/, nothing],
-  [['tsdb', 'bench', 'write', file('web.yml')], 1, /start stage=readData/, /line 1 is no series/],
-  [['tsdb', 'bench', 'write'], 1, /start stage=readData/, /no such file.*20kseries\.json/],
-  [['promql', 'format', 'sum(a)'], 1, nothing, /requires the --experimental flag/],
-  [['--experimental', 'promql', 'format', 'sum (a)by( b )'], 0, /^sum by \(b\) \(a\)\n$/, nothing],
-  [['promql', 'label-matchers', 'set', '-t', '=~', 'a/b{c="d"}', 'c', 'e.+', '--experimental'], 0, /^a\{c=~"e\.\+"\} \/ b\{c=~"e\.\+"\}\n$/, nothing],
-  [['promql', 'label-matchers', 'delete', 'a{c="d",e="f"}', 'c', '--experimental'], 0, /^a\{e="f"\}\n$/, nothing],
-  [['--enable-feature=promql-experimental-functions', '--experimental', 'promql', 'format', 'mad_over_time(a[5m])'], 0, /mad_over_time/, nothing],
-  [['--experimental', 'promql', 'format', 'mad_over_time(a[5m])'], 1, nothing, /mad_over_time.*not enabled/],
-  [['--enable-feature=nonsense', '--experimental', 'promql', 'format', 'a'], 0, /WARNING: Unknown feature passed to --enable-feature: nonsense/, nothing],
-  [[], 1, nothing, /Usage: promhive tool/],
-  [['--help'], 0, /Usage: promhive tool/, nothing],
-  [['--version'], 0, /promhive tool, version \d/, nothing],
-  [['chek'], 1, nothing, /unknown command 'chek'\n\(Did you mean check\?\)/],
-  [['check', 'config', '--lint-fatl', file('prometheus.yml')], 1, nothing, /unknown option '--lint-fatl'\n\(Did you mean --lint-fatal\?\)/],
-  [['check', 'config'], 1, nothing, /missing required argument 'files'/],
-] // prettier-ignore
+  {
+    argv: ['check', 'config', file('prometheus.yml')],
+    out: /SUCCESS: 1 rule files found[^]*SUCCESS: .* is valid prometheus config file syntax[^]*SUCCESS: 2 rules found/,
+  },
+  { argv: ['check', 'config', '--syntax-only', file('prometheus.yml')], out: /SUCCESS/ },
+  {
+    argv: ['check', 'config', file('bad.yml')],
+    code: 1,
+    out: /Checking/,
+    err: /FAILED: .*bad\.yml:1:28: .*not a valid duration/,
+  },
+  { argv: ['check', 'rules', file('rules.yml')], out: /SUCCESS: 2 rules found/ },
+  {
+    argv: ['check', 'rules'],
+    input: 'groups: [{ name: g, rules: [{ record: r, expr: a }] }]',
+    out: /Checking standard input\n {2}SUCCESS: 1 rules found/,
+  },
+  { argv: ['check', 'rules', file('twice.yml')], out: /Checking/, err: /1 duplicate rule\(s\) found/ },
+  {
+    argv: ['check', 'rules', '--lint-fatal', file('twice.yml')],
+    code: 3,
+    out: /Checking/,
+    err: /1 duplicate rule\(s\) found/,
+  },
+  { argv: ['check', 'metrics'], input: '# HELP a_total A.\n# TYPE a_total counter\na_total 1\n' },
+  { argv: ['check', 'metrics'], input: '# TYPE a_total counter\na_total 1\n', code: 3, err: /no help text/ },
+  { argv: ['check', 'metrics', '--lint=none', '--extended'], input: 'a_total 1\n', out: /a_total +1 +100\.00%/ },
+  { argv: ['check', 'web-config', file('web.yml')], code: 1, err: /FAILED/ },
+  { argv: ['check', 'service-discovery', file('prometheus.yml'), 'j'], out: /"x": "y"/ },
+  {
+    argv: ['check', 'service-discovery', '--timeout=500ms', file('far.yml'), 'j'],
+    out: /^\[\]\n$/,
+    err: /^Error retrieving datacenter name .*connection refused.*\n$/,
+  },
+  { argv: ['check', 'ready', '--url', 'http://127.0.0.1:1'], code: 1, err: /FAILED: .*connection refused/ },
+  { argv: ['query', 'instant', 'http://127.0.0.1:1', 'up'], code: 1, err: /query error: .*connection refused/ },
+  {
+    argv: ['query', 'series', 'http://127.0.0.1:1'],
+    code: 1,
+    err: /required option '--match <selector>' not specified/,
+  },
+  {
+    argv: ['query', '-o', 'xml', 'instant', 'http://127.0.0.1:1', 'up'],
+    code: 1,
+    err: /Allowed choices are promql, json/,
+  },
+  { argv: ['test', 'rules', file('test.yml')], out: /SUCCESS/ },
+  { argv: ['test', 'promql', file('script.test')], out: /1 passed, 0 failed/ },
+  { argv: ['tsdb', 'create-blocks-from', 'openmetrics', file('a.om'), join(directory, 'created')], out: /BLOCK ULID/ },
+  { argv: ['tsdb', 'list', data], out: /1700000000000 +1700000060001/ },
+  { argv: ['tsdb', 'list', '-r', data], out: /2023-11-14 22:13:20 \+0000 UTC/ },
+  {
+    argv: ['tsdb', 'dump', '--match', '{a="1"}', '--min-time', '1700000000001', data],
+    out: /^\{__name__="m", a="1"\} 3 1700000060000\n$/,
+  },
+  { argv: ['tsdb', 'dump-openmetrics', data], out: /^m\{a="1"\} 1 .*\n[^]*# EOF\n$/ },
+  { argv: ['tsdb', 'analyze', data], out: /Total Series: 2/ },
+  { argv: ['tsdb', 'list', join(directory, 'nowhere')], code: 1, err: /nowhere.*no such file/ },
+  {
+    argv: [
+      'tsdb',
+      'create-blocks-from',
+      'rules',
+      '--start',
+      '0',
+      '--end',
+      '7200',
+      '--url',
+      'http://127.0.0.1:1',
+      '--output-dir',
+      data,
+      file('rules.yml'),
+    ],
+    code: 1,
+    err: /connection refused/,
+  },
+  {
+    argv: ['tsdb', 'create-blocks-from', 'openmetrics', file('nowhere.om'), data],
+    code: 1,
+    err: /^cannot open .*nowhere\.om: no such file or directory\n$/,
+  },
+  {
+    argv: [
+      'tsdb',
+      'create-blocks-from',
+      'rules',
+      '--start',
+      '0',
+      '--end',
+      '7200',
+      '--url',
+      'http://127.0.0.1:1',
+      '--output-dir',
+      data,
+      file('rules.yml'),
+    ],
+    code: 1,
+    err: /^processing group .*rules\.yml;g\nprocessing rule 0 r\n/,
+  },
+  { argv: ['tsdb', 'dump', '--match={}', data] },
+  {
+    argv: ['tsdb', 'bench', 'write', file('web.yml')],
+    code: 1,
+    out: /start stage=readData/,
+    err: /line 1 is no series/,
+  },
+  { argv: ['tsdb', 'bench', 'write'], code: 1, out: /start stage=readData/, err: /no such file.*20kseries\.json/ },
+  { argv: ['promql', 'format', 'sum(a)'], code: 1, err: /requires the --experimental flag/ },
+  { argv: ['--experimental', 'promql', 'format', 'sum (a)by( b )'], out: /^sum by \(b\) \(a\)\n$/ },
+  {
+    argv: ['promql', 'label-matchers', 'set', '-t', '=~', 'a/b{c="d"}', 'c', 'e.+', '--experimental'],
+    out: /^a\{c=~"e\.\+"\} \/ b\{c=~"e\.\+"\}\n$/,
+  },
+  { argv: ['promql', 'label-matchers', 'delete', 'a{c="d",e="f"}', 'c', '--experimental'], out: /^a\{e="f"\}\n$/ },
+  {
+    argv: [
+      '--enable-feature=promql-experimental-functions',
+      '--experimental',
+      'promql',
+      'format',
+      'mad_over_time(a[5m])',
+    ],
+    out: /mad_over_time/,
+  },
+  { argv: ['--experimental', 'promql', 'format', 'mad_over_time(a[5m])'], code: 1, err: /mad_over_time.*not enabled/ },
+  {
+    argv: ['--enable-feature=nonsense', '--experimental', 'promql', 'format', 'a'],
+    out: /WARNING: Unknown feature passed to --enable-feature: nonsense/,
+  },
+  { argv: [], code: 1, err: /Usage: promhive tool/ },
+  { argv: ['--help'], out: /Usage: promhive tool/ },
+  { argv: ['--version'], out: /promhive tool, version \d/ },
+  { argv: ['chek'], code: 1, err: /unknown command 'chek'\n\(Did you mean check\?\)/ },
+  {
+    argv: ['check', 'config', '--lint-fatl', file('prometheus.yml')],
+    code: 1,
+    err: /unknown option '--lint-fatl'\n\(Did you mean --lint-fatal\?\)/,
+  },
+  { argv: ['check', 'config'], code: 1, err: /missing required argument 'files'/ },
+]
 
 describe('promhive tool', () => {
-  for (const [argv, code, out, err, input] of rows)
-    it(argv.join(' ').replaceAll(/\S*promhive-test-\w+\//g, ''), () => {
-      const answer = run(argv, input)
-      expect(answer).toEqual({ code, out: expect.stringMatching(out), err: expect.stringMatching(err) })
-      expect(answer.err).not.toMatch(/BUG|\n\s+at /)
+  beforeAll(() => check({ argv: ['tsdb', 'create-blocks-from', 'openmetrics', file('a.om'), data], out: /BLOCK ULID/ }))
+  // Commands that only read, or that fail, must leave no block behind
+  afterAll(() => expect(readdirSync(data)).toHaveLength(1))
+
+  for (const row of rows) it(row.argv.join(' ').replaceAll(/\S*promhive-test-\w+\//g, ''), () => check(row))
+
+  it('reports a failed test of rules, also as JUnit XML', () => {
+    check({
+      argv: ['test', '--junit', join(directory, 'junit.xml'), 'rules', file('wrong.yml')],
+      code: 1,
+      out: /./s,
+      err: /FAILED[^]*exp:[^]*2E\+00[^]*got:[^]*1E\+00/,
     })
-  it('writes JUnit XML', () => {
+
     expect(readFileSync(join(directory, 'junit.xml'), 'utf8')).toMatch(
       /<testsuite name=".*wrong\.yml" tests="1" failures="1"/,
     )
-    expect(readdirSync(data).length).toBe(1)
+  })
+
+  it("reports the stages of a benchmark in promtool's words", () => {
+    const lines = [
+      '>> start stage=readData',
+      '>> completed stage=readData duration=\\S+s',
+      '>> start stage=ingestScrapes',
+      'ingestion completed',
+      '>> completed stage=ingestScrapes duration=\\S+s',
+      ' > total samples: 500',
+      ' > samples/sec: \\S+',
+      '>> start stage=stopStorage',
+      '>> completed stage=stopStorage duration=\\S+s',
+    ]
+
+    check({
+      argv: [
+        'tsdb',
+        'bench',
+        'write',
+        '--out',
+        join(directory, 'bench'),
+        '--metrics=2',
+        '--scrapes=250',
+        file('series.json'),
+      ],
+      out: new RegExp(`^${lines.join('\n')}\n$`),
+    })
   })
 })
 

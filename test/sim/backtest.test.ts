@@ -208,7 +208,7 @@ it.each(seeds)('a backtest equals the live alerts and notifications, seed %i', a
   expect(real.failures).toBeGreaterThan(3)
   expect(result.rules.map(({ failures }) => failures?.count)).toEqual([undefined, undefined, real.failures])
 
-  const stored = (name) => server.source(`ALERTS{alertname="${name}"}[1d]`, instantAt(endMs), 0)
+  const stored = (name) => server.source(`ALERTS{alertname="${name}"}[1d]`, instantAt(endMs))
   const loads = alertSamples(result, 'Load')
   expect(loads.length).toBeGreaterThan(100)
   expect(loads).toEqual(storedAlertSamples(await stored('Load')))

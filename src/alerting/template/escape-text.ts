@@ -2,22 +2,8 @@ import { sprint } from './print.ts'
 import { stringOf } from './value.ts'
 
 /**
- * The escaping functions of all Go templates: html, js and urlquery. Source: text/template/funcs.go, net/url
- * QueryEscape.
+ * The escaping functions js and urlquery of all Go templates. Source: text/template/funcs.go, net/url QueryEscape.
  */
-
-const htmlForms: Readonly<Record<string, string>> = {
-  '\0': '\ufffd',
-  '"': '&#34;',
-  "'": '&#39;',
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-}
-
-export function escapeHtml(text: string): string {
-  return text.replace(/[\0"'&<>]/g, (char) => htmlForms[char]!)
-}
 
 const jsForms: Readonly<Record<string, string>> = {
   '\\': '\\\\',

@@ -1,6 +1,7 @@
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { unicodeEscape } from '../../core/base/escapes.ts'
-import { escapeHtml, textOfArguments } from './escape-text.ts'
+import { escapeHtml } from '../../core/base/escape-html.ts'
+import { textOfArguments } from './escape-text.ts'
 import { contextAfter, attrContent, decodeCss, textContext } from './html-context.ts'
 import { goJson } from './json.ts'
 import { printValue, stringForm } from './print.ts'

@@ -1,4 +1,6 @@
 // MD5 of short texts, for the relabel action hashmod. Source: RFC 1321. Not for secrets.
+//
+// digests.ts has Node's MD5. For texts as short as labels, a call of it costs more than this whole computation.
 
 const shifts = [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21]
 const sines = Int32Array.from({ length: 64 }, (_, i) => Math.floor(Math.abs(Math.sin(i + 1)) * 4294967296) | 0)

@@ -1,7 +1,8 @@
 // Embedded Alertmanagers without the rest of their servers, in virtual time. test/sim/embedded-alertmanager.test.ts has
 // whole nodes.
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
-import type { ClusterTable, NodeState } from '../../../protocols/bus/cluster-table.ts'
+import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
+import type { NodeState } from '../../../protocols/http/node-states.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { silentLogger as logger } from '../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../src/core/base/metrics.ts'

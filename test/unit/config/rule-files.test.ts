@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
+import { finishSteps } from '../../../src/core/base/steps.ts'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 import { printProblem } from '../../../src/core/schema/problem.ts'
-import { loadRuleFiles, parseRuleFile } from '../../../src/config/rule-files.ts'
+import { loadRuleFiles, loadRuleFilesSteps, parseRuleFile } from '../../../src/config/rule-files.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 
@@ -178,7 +179,9 @@ it('checks an unchanged file again when the validation scheme changes', () => {
     ...memoryFiles({ '/r.yml': 'groups: [{ name: g, rules: [{ record: a.b, expr: up }] }]' }),
     ...checks,
   }
-  const { known, problems } = loadRuleFiles(['/r.yml'], options)
+  const { known, problems } = finishSteps(loadRuleFilesSteps(['/r.yml'], options, new Map()))
   expect(problems).toEqual([])
-  expect(loadRuleFiles(['/r.yml'], { ...options, nameValidation: 'legacy' }, known).problems).toHaveLength(1)
+
+  const again = finishSteps(loadRuleFilesSteps(['/r.yml'], { ...options, nameValidation: 'legacy' }, known))
+  expect(again.problems).toHaveLength(1)
 })

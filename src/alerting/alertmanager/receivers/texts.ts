@@ -6,7 +6,7 @@
 //
 // A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
 import type { Logger } from '../../../core/base/logger.ts'
-import { escapeHtml } from '../../template/escape-text.ts'
+import { escapeHtml } from '../../../core/base/escape-html.ts'
 import type { Expansion } from '../../template/expand.ts'
 import type { Fallback, Notification } from '../notification.ts'
 import { listingOnly, templateData } from '../templates/data.ts'
