@@ -2,7 +2,7 @@
 import { messageOf, PromhiveError } from '../core/base/errors.ts'
 import type { Logger } from '../core/base/logger.ts'
 import { plain, plainError } from '../web/api/edge/envelope.ts'
-import { escapeHtml } from '../core/base/escape-html.ts'
+import { escapeHtml } from '../core/base/escapes.ts'
 import type { Route, Surface } from '../web/api/edge/routes.ts'
 import { Registry } from './client.ts'
 import { metricsHandler } from './http-handler.ts'

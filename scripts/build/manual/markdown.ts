@@ -2,7 +2,7 @@
 import GithubSlugger from 'github-slugger'
 import { Marked, type MarkedToken, type Token, type Tokens } from 'marked'
 import type { ManualBlock, ManualHeading, ManualPage } from '../../../protocols/http/manual.ts'
-import { escapeHtml } from '../../../src/core/base/escape-html.ts'
+import { escapeHtml } from '../../../src/core/base/escapes.ts'
 
 /** Where the links and images of a page are in the served manual; null if their file does not exist. */
 export type LinkTargets = Readonly<{

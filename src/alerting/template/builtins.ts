@@ -1,6 +1,5 @@
-import { escapeQuery } from '../../core/base/escapes.ts'
+import { escapeHtml, escapeQuery } from '../../core/base/escapes.ts'
 import { compareText, quote } from '../../core/model/labels.ts'
-import { escapeHtml } from '../../core/base/escape-html.ts'
 import { escapeJs, textOfArguments } from './escape-text.ts'
 import { printValue, sprint, sprintf, sprintln } from './print.ts'
 import type { TemplateFunction } from './value.ts'

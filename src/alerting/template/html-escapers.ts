@@ -1,6 +1,5 @@
 import { utf8Bytes } from '../../core/base/bytes.ts'
-import { unicodeEscape } from '../../core/base/escapes.ts'
-import { escapeHtml } from '../../core/base/escape-html.ts'
+import { escapeHtml, unicodeEscape } from '../../core/base/escapes.ts'
 import { textOfArguments } from './escape-text.ts'
 import { contextAfter, attrContent, decodeCss, textContext } from './html-context.ts'
 import { goJson } from './json.ts'

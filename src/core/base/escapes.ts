@@ -1,4 +1,4 @@
-// Escapes of JSON and URLs, as Go writes them, and of shell commands.
+// Escapes of JSON, HTML and URLs, as Go writes them, and of shell commands.
 
 /** One UTF-16 code unit as `\uXXXX`. */
 export const unicodeEscape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
@@ -20,3 +20,17 @@ export const escapeRegex = (text: string): string => text.replace(/[\\^$.*+?()[\
 /** One argument of a command that a user pastes into a shell. */
 export const shellWord = (text: string): string =>
   /^[\w./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+
+const htmlEscapes: Readonly<Record<string, string>> = {
+  '\0': '\ufffd',
+  '"': '&#34;',
+  "'": '&#39;',
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+}
+
+/** Escapes text for HTML, including attributes, as Go's templates do. */
+export function escapeHtml(text: string): string {
+  return text.replace(/[\0"'&<>]/g, (char) => htmlEscapes[char]!)
+}

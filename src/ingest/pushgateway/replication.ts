@@ -203,7 +203,7 @@ export class PushReplication {
     const transfers = new Serial()
     /** Resolves with whether the exchange with the node was completed. */
     const compare = async (node: number): Promise<boolean> => {
-      const { groups, drains } = await this.#request(node, { step: 'digests', from, total }, responseDeadlineMs)
+      const { groups, drains } = await this.request(node, { step: 'digests', from, total }, responseDeadlineMs)
       record.learn(drains)
       this.#unreachable.delete(node)
       if (groups === null) return true
@@ -281,14 +281,15 @@ export class PushReplication {
     }
   }
 
-  #request<Step extends PushgatewayStep>(
+  // Not `#request`, because the type stripper of Node 22.18 breaks the overloads of such a method
+  private request<Step extends PushgatewayStep>(
     node: number,
     step: Step,
     deadlineMs: number,
-  ): Promise<PushgatewayResponses[Step['step']]> {
+  ): Promise<PushgatewayResponses[Step['step']]>
+  private request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<PeerResponse<PushgatewayRequest>> {
     const { peers, record } = this.#deps
-    const request: PushgatewayRequest = { kind: 'pushgateway', drains: record.drains, ...step }
-    return peers.request(node, request, deadlineMs) as Promise<PushgatewayResponses[Step['step']]>
+    return peers.request(node, { kind: 'pushgateway', drains: record.drains, ...step }, deadlineMs)
   }
 
   /**
@@ -298,7 +299,7 @@ export class PushReplication {
   async #offer(node: number, all: readonly string[], deadlineMs: number): Promise<boolean> {
     const { peers, record } = this.#deps
     for (const keys of batchesOf(all)) {
-      const refusal = await this.#request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)
+      const refusal = await this.request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)
       if (refusal === null) continue
       record.learn(refusal.drains)
       return false
@@ -308,7 +309,7 @@ export class PushReplication {
 
   async #pull(node: number, all: readonly string[]): Promise<void> {
     for (const keys of batchesOf(all)) {
-      const bytes = await this.#request(node, { step: 'read', keys }, transferDeadlineMs)
+      const bytes = await this.request(node, { step: 'read', keys }, transferDeadlineMs)
       this.#checkRunning()
       if (this.#deps.record.isDrained(node))
         throw new PromhiveError('UNAVAILABLE', `cannot accept pushed metrics from node ${node}: it was drained`)

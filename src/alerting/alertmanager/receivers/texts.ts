@@ -1,12 +1,12 @@
 // Expands the configured templates for one attempt to send a notification. Integrations choose a method by what should
 // happen if the template fails:
-// - `body`, `fittedBody`, `title`, `html`: people get the alerts as plain text, because a plain page is better than none.
+// - `body`, `fittedBody`, `title`, `html`: people get the alerts as plain text, which is better than no page.
 // - `optional`, `oneOf`: the value is left out.
 // - `required`: the attempt fails, because nothing can be sent without an address.
 //
 // A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
 import type { Logger } from '../../../core/base/logger.ts'
-import { escapeHtml } from '../../../core/base/escape-html.ts'
+import { escapeHtml } from '../../../core/base/escapes.ts'
 import type { Expansion } from '../../template/expand.ts'
 import type { Fallback, Notification } from '../notification.ts'
 import { listingOnly, templateData } from '../templates/data.ts'

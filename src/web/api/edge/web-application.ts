@@ -1,7 +1,7 @@
 // Serves the web application in every program: one page for all paths of the application, and its files.
 import type { Caller } from './access/caller.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
-import { escapeHtml } from '../../../core/base/escape-html.ts'
+import { escapeHtml } from '../../../core/base/escapes.ts'
 
 /** Files by their path relative to a directory. */
 export interface AssetsBackend {

@@ -1,4 +1,4 @@
-import { escapeHtml } from '../../../core/base/escape-html.ts'
+import { escapeHtml } from '../../../core/base/escapes.ts'
 import type { BuildInfoData } from '../../../../protocols/http/prometheus-responses.ts'
 
 const links: readonly (readonly [path: string, what: string])[] = [

@@ -1,7 +1,7 @@
 // The page with all groups, their metrics, and buttons to delete them. All pushed text is escaped.
 import type { ApiResponse } from '../edge/envelope.ts'
 import { labelsToObject } from '../../../core/model/labels.ts'
-import { escapeHtml } from '../../../core/base/escape-html.ts'
+import { escapeHtml } from '../../../core/base/escapes.ts'
 import { baseStyle, logoHtml, policyHash } from '../edge/page-design.ts'
 import { groupsScript } from './groups-script.ts'
 import { metricJson, type GroupView } from './group-json.ts'

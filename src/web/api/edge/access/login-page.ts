@@ -1,6 +1,6 @@
 // The responses that a browser gets before its user is signed in.
 import type { ApiResponse } from '../envelope.ts'
-import { escapeHtml } from '../../../../core/base/escape-html.ts'
+import { escapeHtml } from '../../../../core/base/escapes.ts'
 import { baseStyle, logoHtml, policyHash } from '../page-design.ts'
 import type { LoginStep } from './sessions.ts'
 
