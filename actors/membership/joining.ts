@@ -11,7 +11,7 @@ import type { Random } from '../../src/core/ports/random.ts'
 import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, scopeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import { recordFormats } from '../../protocols/bus/older-members.ts'
+import { newestFormat } from '../../protocols/bus/older-members.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { sendRequest } from '../../cluster/messaging.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
@@ -264,7 +264,7 @@ async function writeOwnEntry(
       zone: options.zone ?? oldEntry?.zone ?? '',
       address,
       certificate,
-      reads: recordFormats.newest,
+      reads: newestFormat,
       headBytes: headBytesOf(options),
       state,
       incarnation: oldEntry?.incarnation,

@@ -1,7 +1,7 @@
 // Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, whether it
 // receives writes, and the address and certificate by which others reach it.
 import { nodeOf, type ClusterTable, type Incarnation } from '../../protocols/bus/cluster-table.ts'
-import { recordFormats } from '../../protocols/bus/older-members.ts'
+import { newestFormat } from '../../protocols/bus/older-members.ts'
 import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'
 import type { Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
@@ -53,7 +53,7 @@ export class OwnEntry {
     if (entry === undefined || fence !== null) return null
 
     // These four must be checked again and again, because an older release drops them when it changes the table.
-    const reads = recordFormats.newest
+    const reads = newestFormat
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation
     const receivesWrites = this.#hasReceivedWrite || entry.receivesWrites

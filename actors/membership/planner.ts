@@ -6,7 +6,7 @@ import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import { recordFormats } from '../../protocols/bus/older-members.ts'
+import { nodeSupports } from '../../protocols/bus/older-members.ts'
 import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
@@ -106,10 +106,8 @@ export class Planner {
   /** Whether a node is opening its storage, so that its heartbeats do not say yet which replicas are on its disk. */
   readonly #isStarting = (node: NodeId): boolean => {
     const { membership } = this.#deps
-    const { incarnation, reads: recordFormat = 1 } = nodeOf(membership.table, node) ?? {}
-    const hasHadStorage = incarnation !== undefined
-    // Releases before 0.3 never report their disks. The table shows a release only by the record format that it reads.
-    const willReportDisk = recordFormat >= recordFormats.repairs
+    const hasHadStorage = nodeOf(membership.table, node)?.incarnation !== undefined
+    const willReportDisk = nodeSupports(membership.table, node, 'diskReports')
     return hasHadStorage && willReportDisk && membership.diskOf(node) === undefined
   }
 

@@ -16,7 +16,7 @@
 //   up to 0.7     neither compares nor pins targets                    `isOlder`
 //   up to 0.8     pins by labels, and does not pin probes              `#allPinByInstance`
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import { allRead, recordFormats } from '../../protocols/bus/older-members.ts'
+import { allSupport } from '../../protocols/bus/older-members.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { machineOf } from '../../src/core/model/net/url.ts'
 import { ownMetricsJob } from '../../src/ingest/scrape/own-metrics.ts'
@@ -280,7 +280,7 @@ export class WorkAssigner {
   }
 
   get #allPinByInstance(): boolean {
-    return allRead(this.#node.table, recordFormats.localInstances)
+    return allSupport(this.#node.table, 'localInstances')
   }
 
   /** The number of targets that no other member knows; undefined while this node takes no work. */

@@ -1,61 +1,111 @@
 // What a hive must do without while some members run an older release. Each node states in the table which format it
-// reads.
+// reads. Other code asks for a capability by name, and knows neither formats nor releases.
 import { currentNodes } from '../http/node-states.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Accounting } from '../../src/core/model/series-limits.ts'
 import { denseTableFormat, nodeOf, type ClusterNode, type ClusterTable } from './cluster-table.ts'
 
 /**
- * For each feature of records and requests, the first format that has it. A node supports a feature if `reads` in its
- * entry of the table is at least this number. This release reads `newest`.
+ * For each capability, the first format that has it. A node has a capability if `reads` in its entry of the table is at
+ * least this number. The comments say what a hive does while a member lacks it.
  */
-export const recordFormats = {
+export const firstFormats = {
+  // Release 0.2
+  /** Series of HA pairs are appended without replica tags. */
   replicaTags: 2,
+  /** Shards do not split. */
   splits: 2,
+  /** Queries are planned with plain leaves: such a node would ignore a leaf's operations, and cannot run a pushdown. */
   leafOperations: 2,
+  /** Nodes send all their targets and metadata, instead of counts and metadata by job. */
   targetCounts: 2,
-  accounting: 3,
-  repairs: 3,
-  origins: 3,
-  isolation: 3,
-  writtenMetadata: 3,
-  ruleRecords: 4,
-  incidents: 4,
-  shardIsolation: 5,
-  denseBlocks: 6,
-  localInstances: 7,
-  pairLookups: 7,
-  newest: 7,
-} as const
 
-function membersWithout({ nodes }: ClusterTable, format: number): ClusterNode[] {
-  return currentNodes({ nodes }).filter(({ reads = 1 }) => reads < format)
+  // Release 0.3
+  /** Memory is counted by accounting 1. */
+  accounting: 3,
+  /** Such a node is asked neither to verify its replicas nor to serve repairs. */
+  repairs: 3,
+  /** Replicas read foreign blocks instead of importing them, so a node sends the blocks that it brings to all others. */
+  blockImports: 3,
+  /** The planner does not wait for the disk report of such a node. */
+  diskReports: 3,
+  /** Samples have no origin, and the servers of HA pairs are not elected. */
+  origins: 3,
+  /** Queries are not isolated from unfinished appends, because such a node would ignore the isolation. */
+  isolation: 3,
+  /** Each node lists only the metadata that was written to it. */
+  writtenMetadata: 3,
+
+  // Release 0.5
+  /** Records of rules are not published, and only those that this process has written are up to date. */
+  ruleRecords: 4,
+  /** Such a node is not asked for incidents. */
+  incidents: 4,
+
+  // Release 0.6
+  /** A request has the whole isolation of its query, not only the part for its shards. */
+  shardIsolation: 5,
+
+  // Release 0.8
+  /** All blocks are plain. */
+  denseBlocks: 6,
+
+  // Release 0.9
+  /** The machines of local targets are also recorded by labels, and probes are placed by slot. */
+  localInstances: 7,
+  /** Samples of HA pairs are judged by the rule of releases 0.3 to 0.8 (older-origins.ts). */
+  pairLookups: 7,
+} as const
+export type Capability = keyof typeof firstFormats
+
+/** What this release reads. */
+export const newestFormat = 7
+
+/** Release 0.1 states no format. A node that is not in the table counts as one of that release. */
+function supports(node: ClusterNode | undefined, capability: Capability): boolean {
+  return (node?.reads ?? 1) >= firstFormats[capability]
 }
 
-/** Whether all members, also those that are down, can apply records of a format. */
-export function allRead(table: ClusterTable, format: number): boolean {
-  return membersWithout(table, format).length === 0
+function membersWithout({ nodes }: ClusterTable, capability: Capability): ClusterNode[] {
+  return currentNodes({ nodes }).filter((node) => !supports(node, capability))
+}
+
+export function nodeSupports(table: ClusterTable, node: NodeId, capability: Capability): boolean {
+  return supports(nodeOf(table, node), capability)
+}
+
+/** Whether all members have a capability, also those that are down. */
+export function allSupport(table: ClusterTable, capability: Capability): boolean {
+  return membersWithout(table, capability).length === 0
+}
+
+/** A node's view of its hive; null for a lone node. */
+export type OptionalHive = Readonly<{ membership: Readonly<{ table: ClusterTable }> }> | null
+
+/** Like `allSupport`, for code that also runs on a lone node, which has every capability. */
+export function hiveSupports(hive: OptionalHive, capability: Capability): boolean {
+  return hive === null || allSupport(hive.membership.table, capability)
 }
 
 /** The newest accounting of memory that all members know. */
 export function accountingOf(table: ClusterTable): Accounting {
-  return allRead(table, recordFormats.accounting) ? 2 : 1
+  return allSupport(table, 'accounting') ? 2 : 1
 }
 
-/** Leaves out the nodes of releases before 0.3, which can neither verify their replicas nor serve repairs. */
+/** Those of the nodes that can verify their replicas and serve repairs. */
 export function repairingNodes(table: ClusterTable, nodes: readonly NodeId[]): NodeId[] {
-  return nodes.filter((node) => (nodeOf(table, node)?.reads ?? 1) >= recordFormats.repairs)
+  return nodes.filter((node) => nodeSupports(table, node, 'repairs'))
 }
 
 /** What the operator must do before shards can split; null if nothing. */
 export function upgradeForSplits(table: ClusterTable): string | null {
-  const names = membersWithout(table, recordFormats.splits).map(({ name }) => name)
+  const names = membersWithout(table, 'splits').map(({ name }) => name)
   return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.2.0: ${names.join(', ')}`
 }
 
 /** What the operator must do before the hive can write dense blocks; null if nothing. */
 export function upgradeForDenseBlocks(table: ClusterTable): string | null {
-  const names = membersWithout(table, recordFormats.denseBlocks).map(({ name }) => name)
+  const names = membersWithout(table, 'denseBlocks').map(({ name }) => name)
   return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.8.0: ${names.join(', ')}`
 }
 
@@ -64,7 +114,5 @@ export function upgradeForDenseBlocks(table: ClusterTable): string | null {
  * has been made, or if a member still runs such a release.
  */
 export function withDenseFormat(table: ClusterTable): Pick<ClusterTable, 'format'> | null {
-  return table.format < denseTableFormat && allRead(table, recordFormats.denseBlocks)
-    ? { format: denseTableFormat }
-    : null
+  return table.format < denseTableFormat && allSupport(table, 'denseBlocks') ? { format: denseTableFormat } : null
 }

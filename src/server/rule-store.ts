@@ -7,10 +7,9 @@
 // not count towards an alert's `for`. RuleStore (src/alerting/rules/environment.ts) documents the methods that rules
 // call.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
+import { requestIfSupported } from '../../cluster/shared-state/older-peers.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
-import { nodeOf } from '../../protocols/bus/cluster-table.ts'
-import { allRead, recordFormats } from '../../protocols/bus/older-members.ts'
-import type { GossipResponse } from '../../protocols/bus/peer-message.ts'
+import { hiveSupports } from '../../protocols/bus/older-members.ts'
 import { decodeEntry, encodeEntry, type Period } from '../../protocols/bus/rule-records.ts'
 import type { Membership } from '../../actors/membership/membership.ts'
 import { StateFile } from '../alerting/alertmanager/state-file.ts'
@@ -49,8 +48,6 @@ const refusedMsMax = 300_000
 /** A server that crashes has run for a little longer than its file says. */
 const unrecordedMsMin = 2 * uptimeEveryMs
 const sweepEveryMs = 3_600_000
-/** Replaces the response of a node whose release has no rule records. */
-const absent: GossipResponse = { name: '', parts: [] }
 
 export class DurableRuleStore implements RuleStore, GossipedState {
   /** Names this state in messages between nodes. */
@@ -102,7 +99,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
         void writing.then(() => (this.#writing = this.#writing === writing ? null : this.#writing))
       },
       isShared: hive !== null,
-      hasOlderNodes: () => hive !== null && !allRead(hive.membership.table, recordFormats.ruleRecords),
+      allWriteRecords: () => hiveSupports(hive, 'ruleRecords'),
     })
     if (disk.exists(this.#path)) this.#open()
   }
@@ -113,11 +110,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#startedMs = this.#sweptMs = clock.monotonicMs()
     if (hive !== null) {
       const { membership, gossip } = hive
-      // `reads` is the newest format that a node's release understands
-      const request: GossipHive['request'] = async (node, ...rest) =>
-        (nodeOf(membership.table, node)?.reads ?? 1) < recordFormats.ruleRecords
-          ? absent
-          : gossip.request(node, ...rest)
+      const request = requestIfSupported(gossip, membership, 'ruleRecords')
       this.#peer = new HivePeer(this.key, { ...gossip, request }, [this], clock)
     }
     this.#poll()

@@ -7,7 +7,7 @@ import { silentLogger } from '../../src/core/base/logger.ts'
 import { memoryBudget } from '../../src/core/base/memory/memory-budget.ts'
 import { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
-import { Receiving } from '../../src/server/prometheus/receiving.ts'
+import { pairsBackend } from '../../src/server/prometheus/pairs-backend.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { openPairLog } from '../../src/server/storage/pair-log.ts'
@@ -27,7 +27,7 @@ it('the second backlog fills only what the first one lacks', async () => {
   await world.clock.advance(10_000)
   const { storage } = world.node('a')
   const { clock, disk } = world.machine('a')
-  const replicas = { labels: ['__replica__'], clock, ...new Receiving(clock, null).pairs }
+  const replicas = { labels: ['__replica__'], clock, ...pairsBackend(clock, null) }
   const shared = { metrics: new MetricsRegistry(), nowMs: () => clock.nowMs(), logger: silentLogger, seed: 1 }
   const receiver = new WriteReceiver({ ...shared, appender: storage.appender, replicas })
   await world.run(receiver.resume(await world.run(openPairLog('/data', { clock, disk, logger: silentLogger }))))

@@ -8,7 +8,7 @@ import { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { printLabels } from '../../src/core/model/labels.ts'
 import { staleNaN } from '../../src/core/model/staleness.ts'
-import { Receiving } from '../../src/server/prometheus/receiving.ts'
+import { pairsBackend } from '../../src/server/prometheus/pairs-backend.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Receiver } from '../../src/simulation/receiver.ts'
@@ -53,7 +53,7 @@ async function live(seed, names, trouble, { failing = true } = {}) {
   const receivers = new WeakMap()
   const openReceiver = async ({ name, storage, membership }) => {
     const ports = { clock: world.machine(name).clock, disk: world.machine(name).disk, logger: silentLogger }
-    const { pairs } = new Receiving(ports.clock, { bus: membership.bus, membership })
+    const pairs = pairsBackend(ports.clock, { bus: membership.bus, membership })
     const replicas = { labels: ['__replica__'], clock: ports.clock, ...pairs }
     const shared = { metrics: new MetricsRegistry(), nowMs: () => clock.nowMs(), logger: silentLogger, seed: 1 }
     const receiver = new WriteReceiver({ ...shared, appender: storage.appender, replicas })

@@ -30,10 +30,10 @@ export type RecordsDependencies = Readonly<{
   /** Whether other nodes evaluate rules too, possibly with another configuration. */
   isShared: boolean
   /**
-   * Whether a node of an older release may evaluate rules. It writes no records, so only those of running rules are up
+   * Whether all nodes that may evaluate rules write records. If not, only the records of the rules that run here are up
    * to date.
    */
-  hasOlderNodes: () => boolean
+  allWriteRecords: () => boolean
 }>
 
 /** The rules and records with one identity. */
@@ -101,7 +101,7 @@ export function* addressSteps(group: RuleGroup, name: string): Steps<readonly Ru
 export class RuleRecords {
   readonly #deps: RecordsDependencies
   readonly #byIdentity = new Map<string, Namesakes>()
-  /** Entries written while the hive has nodes of an older release. They are published after the upgrade. */
+  /** Entries written while some node wrote no records. They are published once all do. */
   readonly #unpublished = new Set<RecordEntry>()
   /** Entries with firing alerts that this process has written. */
   readonly #ownFiring = new WeakSet<RecordEntry>()
@@ -110,7 +110,7 @@ export class RuleRecords {
   /** The records of rules that reloads have removed, the latest first. */
   #removed: RecordEntry[] = []
 
-  constructor(deps: RecordsDependencies = { publish: () => {}, isShared: false, hasOlderNodes: () => false }) {
+  constructor(deps: RecordsDependencies = { publish: () => {}, isShared: false, allWriteRecords: () => true }) {
     this.#deps = deps
   }
 
@@ -169,13 +169,13 @@ export class RuleRecords {
   }
 
   /**
-   * The rule's entry; undefined if there is none, or if a node of an older release may have made it outdated.
+   * The rule's entry; undefined if there is none, or if a node that writes no records may have made it outdated.
    * @param id the id of the rule's record; null to find the record by the rule's address.
    */
   find(rule: RuleAddress, id: number | null): RecordEntry | undefined {
     const namesakes = this.#namesakes(rule)
     const entry = namesakes.entries.get(id ?? this.#ids(namesakes).get(rule.place) ?? NaN)
-    return entry !== undefined && (this.#unpublished.has(entry) || !this.#deps.hasOlderNodes()) ? entry : undefined
+    return entry !== undefined && (this.#unpublished.has(entry) || this.#deps.allWriteRecords()) ? entry : undefined
   }
 
   /** Whether a rule of the current configuration has this record. */
@@ -215,7 +215,7 @@ export class RuleRecords {
 
     this.#put(namesakes, entry)
     if (record.alerts.some(({ state }) => state === 'firing')) this.#ownFiring.add(entry)
-    if (this.#deps.hasOlderNodes()) this.#unpublished.add(entry)
+    if (!this.#deps.allWriteRecords()) this.#unpublished.add(entry)
     else if (body.length <= publishedBytesMax) this.#deps.publish(entry)
     return entry
   }
@@ -256,9 +256,9 @@ export class RuleRecords {
     return all.filter((entry) => !this.#unpublished.has(entry) && entry.body.length <= publishedBytesMax).toArray()
   }
 
-  /** Publishes the withheld entries once no node runs an older release. To be called regularly. */
+  /** Publishes the withheld entries once all nodes write records. To be called regularly. */
   publishAfterUpgrade(): void {
-    if (this.#unpublished.size === 0 || this.#deps.hasOlderNodes()) return
+    if (this.#unpublished.size === 0 || !this.#deps.allWriteRecords()) return
     for (const entry of this.#unpublished) if (entry.body.length <= publishedBytesMax) this.#deps.publish(entry)
     this.#unpublished.clear()
   }

@@ -7,7 +7,7 @@
 // A bucket here is a subset of the incidents, chosen by the hash of their labels. A digest has the sum of the checksums
 // in each bucket. A frame is one encoded message: an incident, a digest, a pull, or the bounds of what a store keeps.
 import { HivePeer, type GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
-import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { requestIfSupported } from '../../../cluster/shared-state/older-peers.ts'
 import {
   checksumOf,
   decodeFrame,
@@ -16,7 +16,6 @@ import {
   type IncidentDigest,
   type IncidentPull,
 } from '../../../protocols/bus/incident-records.ts'
-import { recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { GossipRequest, GossipResponse } from '../../../protocols/bus/peer-message.ts'
 import type { GossipedState } from '../../alerting/alertmanager/state-options.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -32,8 +31,6 @@ const pullBytesMax = 1 << 20
 const pullTimeoutMs = 10_000
 /** A node that falls further behind drops pushed changes, and pulls them after the next digest. */
 const receivedBytesMax = 16 << 20
-/** The response that is assumed for a node of an older release. `peer` lists such nodes as 'absent'. */
-const absent: GossipResponse = { name: '', parts: [] }
 
 export class IncidentExchange implements GossipedState {
   readonly key = 'inc'
@@ -56,9 +53,7 @@ export class IncidentExchange implements GossipedState {
     this.#store = store
     this.#hive = hive
 
-    // Nodes of releases without incidents get no requests. `reads` is the newest format that a node can read.
-    const request: GossipHive['request'] = async (node, ...rest) =>
-      (nodeOf(hive.membership.table, node)?.reads ?? 1) < recordFormats.incidents ? absent : hive.request(node, ...rest)
+    const request = requestIfSupported(hive, hive.membership, 'incidents')
     const serve: GossipHive['serve'] = (respond) =>
       hive.serve((received) => this.#withPulled(received, respond(received)))
 
@@ -76,7 +71,7 @@ export class IncidentExchange implements GossipedState {
     return this.peer.isMember && !this.isCatchingUp && this.#merging === null
   }
 
-  /** Whether a node that responds has an embedded Alertmanager. Those of an older release may have one. */
+  /** Whether a node that responds has an embedded Alertmanager. One that shares no incidents may have one. */
   get hasAlertmanager(): boolean {
     return (
       this.peer.addresses('absent').length > 0 || this.peer.members().some(({ name }) => name === nameWithAlertmanager)

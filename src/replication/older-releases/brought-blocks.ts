@@ -14,7 +14,7 @@ import { transferredFiles, type ReplicaFetcher } from '../replicas/replica-fetch
 import type { Peers } from '../peers/peers.ts'
 import { slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId } from '../../core/model/ids.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { broughtDirectory } from '../../storage/data-directory/sealed-blocks.ts'
 import { Serial } from '../../core/base/serial.ts'
 
@@ -57,7 +57,7 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
 
   const poll = (): void => {
     // Once all members can import blocks, no node needs a copy
-    const nodes = allRead(membership.table, recordFormats.repairs) ? [] : currentNodes(membership.table)
+    const nodes = allSupport(membership.table, 'blockImports') ? [] : currentNodes(membership.table)
     const missing = nodes.filter(({ number }) => !disk.exists(markerOf(number)))
     for (const { number } of missing) if (!notifying.has(number) && membership.isAlive(number)) void notify(number)
     if (missing.length > 0) return

@@ -37,7 +37,7 @@ import { priorities } from '../../core/base/query-memory/pool.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import type { ExtractRequest, ImportState, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -277,7 +277,7 @@ export class PeerResponder {
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#transfers.create(async (directory) => {
       // The block may use the dense format only if the releases of all members can read that format.
-      const mayBeDense = allRead(membership.table, recordFormats.denseBlocks)
+      const mayBeDense = allSupport(membership.table, 'denseBlocks')
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
       if (key === undefined) {
         const responses = await own.request(repairOperations.extract, extraction, {

@@ -51,7 +51,7 @@ import type { HiveView } from './hive-view.ts'
 import { ViewPoller } from './view-poller.ts'
 import type { OwnReplicas } from './replica-responder.ts'
 import { narrowIsolation } from './shard-isolation.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { PartialReads, type ReplicaKind } from './partial-reads.ts'
 import type { UnsentSpools } from './unsent-spools.ts'
 import { SettledLeaders } from './settled-leaders.ts'
@@ -446,7 +446,7 @@ export class HiveHolders implements SeriesHolders {
     if (node === this.#membership.number) return this.#own.request(operation, request, options, signal)
     const whole = operationRequest(operation, request, options)
     // If all releases in the hive understand it, send only the part of the isolation that concerns these shards
-    const mayNarrow = allRead(this.#membership.table, recordFormats.shardIsolation)
+    const mayNarrow = allSupport(this.#membership.table, 'shardIsolation')
     return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
   }
 

@@ -8,7 +8,7 @@
 // Its `unapplied` are records that a client's query must see (unapplied-records.ts).
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/older-members.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { serve } from '../../../cluster/messaging.ts'
@@ -60,7 +60,7 @@ export function isolationSource(
     const isRule = ruleTimeMs !== undefined
     const { table } = membership
     // Older nodes ignore isolation, so disable it until all are upgraded
-    if (!allRead(table, recordFormats.isolation)) return { isolation: [] }
+    if (!allSupport(table, 'isolation')) return { isolation: [] }
 
     const startMs = clock.monotonicMs()
     // A node's report is null if the node was not asked, or has not responded in time.

@@ -11,7 +11,7 @@
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/older-members.ts'
 import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Peers } from '../peers/peers.ts'
@@ -73,7 +73,7 @@ export class BlockImports {
 
   /** False while a member runs an older release, whose replicas read foreign blocks instead of importing them. */
   get isOn(): boolean {
-    return allRead(this.#deps.membership.table, recordFormats.repairs)
+    return allSupport(this.#deps.membership.table, 'blockImports')
   }
 
   /** The live nodes that have a block: intact copies before damaged ones, and this node before others. */

@@ -4,7 +4,7 @@
 // no split.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { ShardId } from '../../core/model/ids.ts'
@@ -78,10 +78,7 @@ export class AutoSplit {
       !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
     // No other split may be pending, and all nodes must run a release that supports splits.
     const mayGrow =
-      areAllMembersUp &&
-      shards === wantedShards(table) &&
-      shards < hiveShardsMax &&
-      allRead(table, recordFormats.splits)
+      areAllMembersUp && shards === wantedShards(table) && shards < hiveShardsMax && allSupport(table, 'splits')
     const series = mayGrow ? await this.#mostSeries() : 0
 
     // With no more nodes than replicas of a shard, every node has all series, and more shards would only add logs.

@@ -17,8 +17,7 @@ import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.t
 import { firstShardsOf, logOf, shardHeadBytes, totalOf } from '../../../protocols/bus/cluster-table.ts'
 import {
   accountingOf,
-  allRead,
-  recordFormats,
+  allSupport,
   upgradeForDenseBlocks,
   withDenseFormat,
 } from '../../../protocols/bus/older-members.ts'
@@ -319,7 +318,7 @@ export class MemberStorage implements HivePart {
 
   /** Whether all members run a release that can import blocks of another storage. */
   get importsBlocks(): boolean {
-    return allRead(this.#deps.membership.table, recordFormats.repairs)
+    return allSupport(this.#deps.membership.table, 'blockImports')
   }
 
   get recordsSpooled(): number {

@@ -1,7 +1,7 @@
 // Factories for the parts that roles.ts runs: queries, rules, notifier, scraping, discovery, remote read and remote
 // write. Each translates flags and ports into the dependencies of one part.
 import { alertBytes } from '../../core/base/memory/memory-budget.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
 import type { Tracer } from '../../core/base/span.ts'
@@ -165,7 +165,7 @@ export function createQueries(
     samplesMax: flags['query.max-samples'],
     lookbackMs: flags['query.lookback-delta'],
     evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
-    hasOlderNodes: () => ports.hive !== null && !allRead(ports.hive.membership.table, recordFormats.leafOperations),
+    supportsLeafOperations: () => hiveSupports(ports.hive, 'leafOperations'),
     quotasOf: (scope) =>
       tenantsOf(scope, ports.scopeLabel?.() ?? '')
         .map((tenant) => ({ tenant, queriesMax: limitOfTenant(loaded().tenantLimits, tenant).queriesMax }))

@@ -12,7 +12,7 @@ import { DiscoveryManager } from '../../ingest/discovery/manager.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { channels, type Channel } from '../../../protocols/bus/control.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
 import type { AlertmanagerConnection, Notifier } from '../../../actors/notifier/notifier.ts'
@@ -126,10 +126,10 @@ export class Roles {
     }))
 
     // The record of incidents needs each rule's last evaluation, to find incidents whose rule no longer runs. It gets
-    // null while the hive has nodes of older releases, which do not share that state
+    // null unless all nodes share that state
     const slots = ruleSlots(store, clock)
-    const hasAllRecords = (): boolean => hive === null || allRead(hive.membership.table, recordFormats.ruleRecords)
-    if (ports.incidents !== undefined) ports.incidents.ruleSlots = () => (hasAllRecords() ? slots : null)
+    if (ports.incidents !== undefined)
+      ports.incidents.ruleSlots = () => (hiveSupports(hive, 'ruleRecords') ? slots : null)
 
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
     hive?.gossip.rejoin?.checkWith(async (sinceMs, signal) => {

@@ -46,7 +46,8 @@ import type { ServerHistory } from '../history.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { storageSettings } from '../storage/node-storage.ts'
 import type { Storage } from '../storage/storage.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { hiveSupports } from '../../../protocols/bus/older-members.ts'
+import { withSupportedOrigins } from './older-sample-origins.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { incidentRoutes } from '../../web/api/prometheus/rules/incident-routes.ts'
 import type { Route } from '../../web/api/edge/routes.ts'
@@ -288,17 +289,17 @@ export class Server {
   /** Creates the parts that use the storage. */
   async #open(storage: Storage): Promise<Opened> {
     const context = { ...this.#shared, ...this.#deps, storage }
-    const { settings, receiving, clock, member } = context
+    const { settings, receiverAppender, clock, member } = context
 
     if (!settings.isAgent) await importPrometheusData(context)
-    receiving.start(storage.appender.receiving())
+    receiverAppender.connect(withSupportedOrigins(storage.appender.receiving(), member?.hive ?? null))
     collectStorageMetrics(context)
 
     const history = await openHistoryIfConfigured(context)
     this.#history = history
 
     const roles = createRoles(context, history)
-    receiving.onSamples = () => roles.ruleStore.noteReceived()
+    receiverAppender.onSamples = () => roles.ruleStore.noteReceived()
     limitThreadCaches(settings.memory, storage.workers.count)
 
     // After a deletion, the receivers release idle series, so that deleted ones stop counting against the limits
@@ -482,11 +483,11 @@ export class Server {
       clock: this.#shared.clock,
       random: this.#shared.random,
       metrics: this.#shared.metrics,
-      appender: this.#shared.receiving.appender,
-      pairs: this.#shared.receiving.pairs,
-      metadata: this.#shared.receiving.metadata,
-      isMetadataShared: () => member !== null && this.#shared.receiving.isMetadataShared,
-      allCountTargets: () => member === null || allRead(member.hive.membership.table, recordFormats.targetCounts),
+      appender: this.#shared.receiverAppender,
+      pairs: this.#shared.pairs,
+      metadata: this.#shared.writtenMetadata,
+      isMetadataShared: () => member !== null && hiveSupports(member.hive, 'writtenMetadata'),
+      allCountTargets: () => hiveSupports(member?.hive ?? null, 'targetCounts'),
       startTimeMs: this.#shared.startTimeMs,
       state: () => this.#state,
       reload: () => this.reload(),

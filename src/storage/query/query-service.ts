@@ -73,8 +73,8 @@ export type QueryServiceOptions = Readonly<{
   lookbackMs: number
   /** `global.evaluation_interval`: the default step of subqueries. */
   evaluationIntervalMs: () => number
-  /** Whether a node of the hive runs a release whose leaves have no operations. */
-  hasOlderNodes?: () => boolean
+  /** Whether all nodes can run the operations of leaves. Default: they can. */
+  supportsLeafOperations?: () => boolean
   /** The limits of the configuration; null if the feature query-cost is off. */
   costLimits: () => CostLimits | null
   /** The tenants of a scope that have a limit of concurrent queries; default: none. */
@@ -353,7 +353,7 @@ export class QueryService {
       samplesReadMax: limits?.samplesReadMax ?? 0,
       estimate: null,
       defaultSubqueryStepMs: options.evaluationIntervalMs(),
-      plainLeaves: options.hasOlderNodes?.() === true,
+      plainLeaves: options.supportsLeafOperations?.() === false,
       promql:
         input.useStartTimestamps === null
           ? options.promql

@@ -1,7 +1,7 @@
 // The records of rules and the uptime, on a simulated disk and between the nodes of a hive.
 import { describe, expect, it } from 'vitest'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { recordFormats } from '../../../protocols/bus/older-members.ts'
+import { firstFormats } from '../../../protocols/bus/older-members.ts'
 import { decodeEntry } from '../../../protocols/bus/rule-records.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
@@ -273,7 +273,7 @@ describe('in a hive', () => {
     const clock = newClock()
     const table = {
       revision: 1,
-      nodes: [0, 1].map((number) => ({ number, state: 'member', reads: recordFormats.ruleRecords })),
+      nodes: [0, 1].map((number) => ({ number, state: 'member', reads: firstFormats.ruleRecords })),
     }
     const hive = { clock, table, delayMs: 0, requested: new Set() }
     const handlers = []

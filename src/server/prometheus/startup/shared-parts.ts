@@ -1,7 +1,9 @@
 // What a server is given, and the parts that it creates before its storage is open. All later parts build on these.
+import { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { MetricsRegistry } from '../../../core/base/metrics.ts'
 import type { AccessFile } from '../../../web/login/access-file.ts'
+import type { ApiBackend } from '../../../web/api/prometheus/backend.ts'
 import { Notifications } from '../../../web/api/prometheus/notifications.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Compute } from '../../../core/ports/compute.ts'
@@ -13,7 +15,8 @@ import type { EmbeddedAlertmanager } from '../../alertmanager/embedded.ts'
 import type { AdminDependencies } from '../admin.ts'
 import { buildInfo } from '../build-info.ts'
 import type { Loaded } from '../configuration.ts'
-import { Receiving } from '../receiving.ts'
+import { pairsBackend } from '../pairs-backend.ts'
+import { ReceiverAppender } from '../receiver-appender.ts'
 import { SavedDocuments } from '../saved-documents.ts'
 import type { Settings } from '../settings.ts'
 import type { HiveNode } from '../../hive/open.ts'
@@ -62,8 +65,10 @@ export type SharedParts = Readonly<{
   startTimeMs: number
   /** The label that separates tenants; '' if there is none. It can change with the access file. */
   scopeLabel: () => string
-  /** What the receivers of remote write and OTLP need. */
-  receiving: Receiving
+  receiverAppender: ReceiverAppender
+  /** The metadata that this node has received by remote write and OTLP. */
+  writtenMetadata: WrittenMetadata
+  pairs: ApiBackend['pairs']
   documents: SavedDocuments
   incidents: Incidents
   tracing: Tracing
@@ -81,7 +86,7 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
   const { disk, http } = outside
   const scopeLabel = (): string => deps.access?.current().scopeLabel ?? ''
 
-  const receiving = new Receiving(clock, deps.member?.hive ?? null, settings.memory.headBytes)
+  const pairs = pairsBackend(clock, deps.member?.hive ?? null, settings.memory.headBytes)
   const ports = { disk, clock, random, logger: logger.child({ component: 'documents' }) }
   const documents = new SavedDocuments(settings.dataDirectory, {
     ...ports,
@@ -116,7 +121,9 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
     outside,
     startTimeMs,
     scopeLabel,
-    receiving,
+    receiverAppender: new ReceiverAppender(),
+    writtenMetadata: new WrittenMetadata(),
+    pairs,
     documents,
     incidents,
     tracing,

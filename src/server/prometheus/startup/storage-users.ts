@@ -123,14 +123,14 @@ export function createAdmin(context: StorageContext, history: ServerHistory | nu
  * Lets the other nodes send requests to these parts. Returns the client for requests to all nodes; null outside a hive.
  */
 export function connectToHive(
-  { member, alertmanager, receiving, clock, logger }: StorageContext,
+  { member, alertmanager, writtenMetadata, clock, logger }: StorageContext,
   { roles, admin, history }: Readonly<{ roles: Roles; admin: Admin; history: ServerHistory | null }>,
 ): ReturnType<typeof requestEveryone> | null {
   if (member === null) return null
 
   const { control } = roles
   member.storage.serve({ obey: (order) => admin.obey(order) })
-  control.handle(channels.writtenMetadata, (metric) => receiving.metadata.list(metric))
+  control.handle(channels.writtenMetadata, (metric) => writtenMetadata.list(metric))
   control.handle(channels.shardReplicas, () => member.storage.replicas())
   control.handle(channels.historyWork, async () => (await history?.work()) ?? [])
   handleRouteChannels(control, alertmanager?.running() ?? null, member.hive.name, clock)

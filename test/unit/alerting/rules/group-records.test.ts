@@ -19,7 +19,11 @@ const jobsOf = (alerts) => Array.from(alerts, ({ labels }) => labels.at(-1)).joi
 function hiveOf(flags = defaultRuleFlags) {
   const hive = { nowMs: startMs, downMs: 0, hasOlderNodes: false, written: [] }
   const publish = ({ body }) => hive.written.push(unpackRecord(body))
-  const records = (hive.records = new RuleRecords({ publish, isShared: true, hasOlderNodes: () => hive.hasOlderNodes }))
+  const records = (hive.records = new RuleRecords({
+    publish,
+    isShared: true,
+    allWriteRecords: () => !hive.hasOlderNodes,
+  }))
   const store = { ...memoryRuleStore(records), uptime: { downMs: () => hive.downMs } }
   const environment = { store, flags, features: allFeatures, nowMs: () => hive.nowMs, nameOf: ({ name }) => name }
   /** Starts a group. Its `evaluate` moves the clock, and gives the first rule an alert for each letter. */

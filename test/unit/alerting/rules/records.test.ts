@@ -23,7 +23,7 @@ function nodeOf(isShared = true) {
   node.records = new RuleRecords({
     publish: (one) => node.sent.push(one),
     isShared,
-    hasOlderNodes: () => node.hasOlderNodes,
+    allWriteRecords: () => !node.hasOlderNodes,
   })
   return node
 }

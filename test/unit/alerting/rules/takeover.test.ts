@@ -49,7 +49,7 @@ function hive(rules, holds, ownAlertmanager) {
   const away = { samples: false, alerts: false }
   const lacksIf = (isAway) => (isAway ? { lacks: ['partial response'] } : {})
   const move = { atMs: 0, down: [0, 0], hasOlderNodes: false }
-  const records = new RuleRecords({ publish: () => {}, isShared: true, hasOlderNodes: () => move.hasOlderNodes })
+  const records = new RuleRecords({ publish: () => {}, isShared: true, allWriteRecords: () => !move.hasOlderNodes })
   const downMs = (fromMs, toMs) => Math.max(0, Math.min(toMs, move.down[1]) - Math.max(fromMs, move.down[0]))
   let slot = 0
   let sent = []

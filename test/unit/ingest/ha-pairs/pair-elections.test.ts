@@ -6,7 +6,8 @@ import { TargetElection } from '../../../../src/ingest/ha-pairs/election/target-
 import { roleOfSample } from '../../../../src/ingest/ha-pairs/election/terms.ts'
 import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
-import { Receiving } from '../../../../src/server/prometheus/receiving.ts'
+import { withSupportedOrigins } from '../../../../src/server/prometheus/older-sample-origins.ts'
+import { pairsBackend } from '../../../../src/server/prometheus/pairs-backend.ts'
 
 function claim(replica: string, times: number[], more = {}) {
   const probe = { rank: 1, times, values: times.map(() => 1) }
@@ -28,7 +29,7 @@ it.each([
   [80, 'elected'],
   [200, 'standby'],
 ])('with %i MiB for series and after 12,000 other targets, a covered sample is %s', async (mebibytes, role) => {
-  const { elect } = new Receiving(simulatedClock(), null, mebibytes << 20).pairs
+  const { elect } = pairsBackend(simulatedClock(), null, mebibytes << 20)
   for (const first of [0, 6_000])
     await elect(Array.from({ length: 6_000 }, (_, i) => claim('a', [0, 15_000], { target: first + i })))
   expect(roleOfSample((await elect([claim('b', [7_000])]))[0], 'b', 7_000)).toBe(role)
@@ -47,12 +48,11 @@ it.each([
   [3, origin.tenant],
 ])('a hive with a node that reads format %i writes the origin %i', async (reads, expected) => {
   const membership = { number: 1, table: { nodes: [3, reads].map((one) => ({ state: 'member', reads: one })) } }
-  const receiving = new Receiving(simulatedClock(), { bus: { subscribe: () => {} }, membership })
-  receiving.start({ append: async (batch) => batch.origin })
-  expect([await receiving.appender.append({ origin: origin.tenant }), receiving.pairs.isElecting()]).toEqual([
-    expected,
-    reads === 3,
-  ])
+  const hive = { bus: { subscribe: () => {} }, membership }
+  const appender = withSupportedOrigins({ append: async (batch) => batch.origin }, hive)
+  expect([await appender.append({ origin: origin.tenant }), pairsBackend(simulatedClock(), hive).isElecting()]).toEqual(
+    [expected, reads === 3],
+  )
 })
 
 it.each([
@@ -66,7 +66,7 @@ it.each([
     return { body: elections.elect(body, 0) }
   }
   const membership = { number: 2, isAlive: () => true, table: { nodes: [{ number: 1, state: 'member' }] } }
-  const { elect } = new Receiving(simulatedClock(), { bus: { subscribe: () => {}, request }, membership }).pairs
+  const { elect } = pairsBackend(simulatedClock(), { bus: { subscribe: () => {}, request }, membership })
   const claims = Array.from({ length }, (_, target) => claim('a', [target], { target }))
   expect((await elect(claims)).map(({ terms }) => terms[0].toMs)).toEqual([...claims.keys()])
   expect(sizes).toEqual(expected)

@@ -1,14 +1,14 @@
 // What the receiver does with replica labels before samples reach the storage.
 import { expect, it } from 'vitest'
 import { decodeTable, encodeTable } from '../../../../protocols/bus/cluster-table.ts'
-import { allRead, recordFormats } from '../../../../protocols/bus/older-members.ts'
+import { allSupport, newestFormat } from '../../../../protocols/bus/older-members.ts'
 import { WriteReceiver } from '../../../../src/ingest/receiver/remote-write.ts'
 import { silentLogger as logger } from '../../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
 import { taggedReplica, untagged } from '../../../../src/core/model/senders/replica-tag.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
-import { Receiving } from '../../../../src/server/prometheus/receiving.ts'
+import { withSupportedOrigins } from '../../../../src/server/prometheus/older-sample-origins.ts'
 import { compressed, encodeV1, RecordingAppender } from '../../../support/remote-write.ts'
 
 function receiverOf(labels: string[]) {
@@ -93,19 +93,18 @@ it.each([
   const table = decodeTable(
     encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 1, nodes, rows: [], work: [] }),
   )
-  expect(allRead(table, recordFormats.replicaTags)).toBe(takesTags)
+  expect(allSupport(table, 'replicaTags')).toBe(takesTags)
 })
 
 it.each([
   [2, [origin.plain, origin.plain, origin.plain]],
   [6, [origin.olderElected, origin.olderStandby, origin.tenant]],
-  [recordFormats.newest, [origin.elected, origin.standby, origin.tenant]],
+  [newestFormat, [origin.elected, origin.standby, origin.tenant]],
 ])('beside a member that reads format %i, samples get origins that it judges alike', async (reads, expected) => {
-  const nodes = [reads, recordFormats.newest].map((one) => ({ state: 'member', reads: one }))
-  const hive = { bus: { subscribe() {}, serve() {} }, membership: { table: { nodes } } }
-  const receiving = new Receiving(simulatedClock(0), hive)
+  const nodes = [reads, newestFormat].map((one) => ({ state: 'member', reads: one }))
+  const hive = { membership: { table: { nodes } } }
   const written = []
-  receiving.start({ append: async (batch) => written.push(batch.origin) })
-  for (const role of [origin.elected, origin.standby, origin.tenant]) await receiving.appender.append({ origin: role })
+  const appender = withSupportedOrigins({ append: async (batch) => written.push(batch.origin) }, hive)
+  for (const role of [origin.elected, origin.standby, origin.tenant]) await appender.append({ origin: role })
   expect(written).toEqual(expected)
 })

@@ -1,0 +1,18 @@
+// A node of an older release does not know the kinds of shared state that were added later, so it is not asked for them.
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { nodeSupports, type Capability } from '../../protocols/bus/older-members.ts'
+import type { GossipResponse } from '../../protocols/bus/peer-message.ts'
+import type { GossipHive } from './hive-peer.ts'
+
+/** `HivePeer` lists a node with this response as 'absent'. */
+const absent: GossipResponse = { name: '', parts: [] }
+
+/** Sends requests only to nodes with a capability. The others count as not having the state. */
+export function requestIfSupported(
+  gossip: Pick<GossipHive, 'request'>,
+  membership: Readonly<{ table: ClusterTable }>,
+  capability: Capability,
+): GossipHive['request'] {
+  return async (node, ...rest) =>
+    nodeSupports(membership.table, node, capability) ? gossip.request(node, ...rest) : absent
+}
