@@ -15,7 +15,7 @@ import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { inventoryOfOlder } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
-/** `checksum` is that of the listing; null for a node of release 0.1, which sends no listings. */
+/** `checksum` is that of the listing; null for a node that sends no listings. */
 type CachedInventory = Readonly<{ checksum: number | null; inventory: Inventory }>
 
 export class Inventories {
@@ -54,7 +54,7 @@ export class Inventories {
 
   /**
    * Refreshes the inventories of these nodes, and forgets all others.
-   * @param sendsNoListing true for nodes of release 0.1, whose inventories are built from their status pages.
+   * @param sendsNoListing true for nodes whose inventories must be built from their status pages.
    */
   poll(nodes: readonly NodeId[], sendsNoListing: (node: NodeId) => boolean): void {
     this.#polledNodes = nodes

@@ -6,6 +6,9 @@
 //   up to 0.3   placesByLabels   selects a target's slot by its full key: URL, labels and scrape options
 //   0.1         checksum         has no inventory, and shares work only with nodes that send the same checksum
 //
+// Release 0.8 pins local targets by their labels, and does not pin probes. The table shows it: such a node lacks the
+// capability `localInstances` (protocols/bus/older-members.ts).
+//
 // Release 0.1 sends and reads the checksum of the configuration in the field `configuration`. In all releases, an empty
 // checksum means that the node takes no work.
 import type { Inventory } from '../../cluster/placement/node-facts.ts'
@@ -38,7 +41,7 @@ export function usesFullKeys(heartbeat: Heartbeat | undefined): boolean {
   return heartbeat !== undefined && heartbeat.checksum !== '' && heartbeat.placesByLabels === undefined
 }
 
-/** Whether the sender runs a release up to 0.7, and so takes equal configurations for equal targets. */
+/** Whether the sender runs a release up to 0.7, which neither compares nor pins targets. */
 export function assumesEqualTargets(heartbeat: Heartbeat | undefined): boolean {
   return heartbeat !== undefined && heartbeat.targets === undefined
 }

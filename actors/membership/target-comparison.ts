@@ -20,7 +20,7 @@ export const compareEveryMs = 10_000
  */
 const confirmationsMin = 3
 
-/** `checksum` is undefined for a release up to 0.7. */
+/** `checksum` is undefined for a node that does not compare targets. */
 export type ComparedNode = Readonly<{ number: NodeId; checksum: number | undefined; isConfiguredAlike: boolean }>
 
 export class TargetComparison {

@@ -9,12 +9,7 @@
 // An item is a target or a rule group. Items are hashed into slots, which the table assigns to nodes. A local target,
 // such as localhost:9100, is pinned to its machine instead.
 //
-// During an upgrade, all nodes must choose the same owners, so newer nodes adapt to older ones (older-nodes.ts):
-//
-//   release 0.1   shares work only with nodes that send its checksum   `sharesByChecksum`, `checksumForOlder`
-//   up to 0.3     selects a target's slot by its full key              `usesFullKeys`
-//   up to 0.7     neither compares nor pins targets                    `isOlder`
-//   up to 0.8     pins by labels, and does not pin probes              `#allPinByInstance`
+// During an upgrade, all nodes must choose the same owners. older-nodes.ts says how newer nodes adapt to the others.
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { allSupport } from '../../protocols/bus/older-members.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -141,7 +136,7 @@ export class WorkAssigner {
     if (isGapShort) this.assign({ node, stoppedMs: lastWorkedMs - unwrittenMs })
   }
 
-  /** After a reload, a node of release 0.1 does all work until the others' heartbeats repeat its new checksum. */
+  /** A node that has taken all work after a reload keeps it until the others' heartbeats repeat its new checksum. */
   #takeShareBackFrom(node: NodeId): void {
     // Giving up all work first causes a handover, which pauses the rule groups here until that node has stopped them
     this.work.update(allWorkOn(node, this.#node.table.work))
@@ -150,8 +145,8 @@ export class WorkAssigner {
   }
 
   /**
-   * Whether a candidate runs a release up to 0.3, which chooses a target's slot by its full key: URL, labels and scrape
-   * options. All nodes must then do so.
+   * Whether a candidate chooses a target's slot by its full key: URL, labels and scrape options. All nodes must then do
+   * so.
    */
   get #usesFullKeys(): boolean {
     return this.nodes.candidates.some((node) => usesFullKeys(this.#liveness.latestOf(node)))
@@ -315,7 +310,7 @@ export class WorkAssigner {
       ...condition,
       name,
       host: machineOf(address),
-      isOlder: assumesEqualTargets(this.#liveness.latestOf(number)),
+      assumesEqualTargets: assumesEqualTargets(this.#liveness.latestOf(number)),
       missingTargets: this.#comparison.missingOn(number),
       inventory: this.#inventories.of(number),
       failingJobs: condition.absence === undefined ? this.#offeredJobs.of(number) : [],
@@ -323,15 +318,15 @@ export class WorkAssigner {
   }
 }
 
-/** Chooses how targets such as localhost:9100 are placed, in a way that nodes of releases up to 0.7 agree with. */
+/** Chooses how targets such as localhost:9100 are placed, in a way that all nodes agree with. */
 function rulesForLocalTargets(
   nodes: readonly NodeFacts[],
   { runsNatsItself }: Readonly<{ runsNatsItself: boolean }>,
 ): Pick<Assignment, 'pinsLocalTargets' | 'prefersFirstNode'> {
-  // Under this condition, those releases keep loopback targets on the hive's first node. Otherwise they place such
-  // targets by slot, and all nodes must do the same until the upgrade is complete.
+  // Under this condition, a node that assumes equal targets keeps loopback targets on the hive's first node. Otherwise
+  // it places such targets by slot, and all nodes must do the same.
   const prefersFirstNode = runsNatsItself && nodes.some(({ host }) => host !== 'localhost')
-  const mustPlaceBySlot = !prefersFirstNode && candidatesOf(nodes).some(({ isOlder }) => isOlder)
+  const mustPlaceBySlot = !prefersFirstNode && candidatesOf(nodes).some((node) => node.assumesEqualTargets)
 
   // On a single machine, a local target means the same program to all nodes
   const hasSeveralMachines = nodes.some(({ host }) => host !== nodes[0]!.host)

@@ -169,7 +169,7 @@ export class ReachCheck {
       .filter((node) => membership.isAlive(node))
   }
 
-  /** Asks the peer of this round. One that does not respond, such as that of an older release, has reached nothing. */
+  /** Asks the peer of this round. One that does not respond has reached nothing. */
   async #askPeer(targets: readonly number[]): Promise<ProbeResult> {
     const nothing = { reached: [], isScraping: false }
     const peers = this.#peers

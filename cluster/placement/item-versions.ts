@@ -10,7 +10,7 @@ type Item = Readonly<{ nameHash: number | null; keyHash: number }>
 /** The candidates that have a version of an item, and the key that selects its slot. */
 type Placement = Readonly<{ holders: readonly NodeFacts[]; key: number }>
 
-/** @param usesFullKeys whether the item must be placed as releases up to 0.3 do, because a candidate runs one. */
+/** @param usesFullKeys whether a candidate places targets by their full keys, so that all must. */
 export function placementOf(
   candidates: readonly NodeFacts[],
   item: Item,
@@ -23,7 +23,7 @@ export function placementOf(
   )
   if (!usesFullKeys) return placementByVersion(named, item)
 
-  // Releases up to 0.3 know only the last key of each name
+  // Such a candidate knows only the last key of each name
   const lastKeys = named.flatMap((one) => keysOf(one, nameHash).slice(-1))
   return { holders: named, key: lastKeys[0] ?? keyHash }
 }

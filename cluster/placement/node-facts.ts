@@ -46,8 +46,11 @@ export type NodeFacts = NodeCondition &
     name: string
     /** The host in its address. */
     host: string
-    /** Whether it runs a release up to 0.7, which decides without `isLongAbsent`, `isSlow` and `missingTargets`. */
-    isOlder?: boolean
+    /**
+     * Whether it pins no targets, and decides without `isLongAbsent`, `isSlow` and `missingTargets`
+     * (actors/membership/older-nodes.ts).
+     */
+    assumesEqualTargets?: boolean
     missingTargets?: MissingTargets | undefined
     /** Null while all nodes have the same configuration. */
     inventory: Inventory | null

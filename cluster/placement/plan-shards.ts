@@ -115,7 +115,6 @@ function withoutSurplusOnceVerified({ table, isNotLost }: Step, row: TableRow, s
   if (surplus.length === 0) return isCheckRequested ? withoutCheck : row
 
   const ready = row.ready.filter((node) => !surplus.includes(node))
-  // `repairingNodes` leaves out older releases, which cannot do the check
   const checkers = repairingNodes(table, ready.filter(isNotLost))
   if (checkers.every((node) => verified?.includes(node) === true)) return { ...withoutCheck, ready }
   return isCheckRequested ? row : { ...row, verified: [] }

@@ -14,7 +14,7 @@ export type WorkItem = Readonly<{
    * to them does not move the target away from the node that knows its series.
    */
   keyHash: number
-  /** Of a target: the hash of its full key, which adds the options. Releases up to 0.3 select the slot by it. */
+  /** Of a target: the hash of its full key, which adds the options. See `withFullKey`. */
   fullKeyHash?: number
   /** Identifies the item across configurations; null if every node can do it, whatever its configuration. */
   nameHash: number | null
@@ -56,7 +56,7 @@ export function isLoopback({ instance, local = 'loopback' }: WorkItem): boolean 
   return instance !== undefined && local === 'loopback'
 }
 
-/** The item as releases up to 0.3 place it. */
+/** The item as it is placed while a node uses full keys (actors/membership/older-nodes.ts). */
 export function withFullKey(item: WorkItem): WorkItem {
   return { ...item, keyHash: item.fullKeyHash ?? item.keyHash }
 }

@@ -6,14 +6,15 @@
 //                one machine may scrape it (local-targets.ts), as configured there. While no node works on that
 //                machine, another node records `up` 0.
 //   first node   For loopback targets that are not pinned, such as the embedded Pushgateway, in a hive that runs NATS
-//                itself. They stay with the hive's first node. Older nodes there place all loopback targets this way.
+//                itself. They stay with the hive's first node.
 //
 // Candidates are the nodes that take work, and holders are the candidates whose configurations have the item. A node
 // `lacks` a target if its service discovery has not found that target. A node's `inventory` lists its items, and is
 // known only while the configurations of the nodes differ.
 //
-// Each node decides for itself, so all must get the same result. An older node runs a release up to 0.7: it pins no
-// targets, and ignores which nodes are slow or lack a target.
+// Each node decides for itself, so all must get the same result. During an upgrade, a node may assume equal targets
+// (`assumesEqualTargets`). It pins none, so the other two rules place its loopback targets. It also ignores which nodes
+// are slow or lack a target.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
@@ -30,11 +31,11 @@ export type Assignment = Readonly<{
   nodes: readonly NodeFacts[]
   /** From the table: the machines to which local targets are pinned. */
   localInstances?: readonly LocalInstance[] | undefined
-  /** Whether a target's key includes its scrape options, as it must while a candidate runs a release up to 0.3. */
+  /** Whether a target's key includes its scrape options, as it must while any candidate's does. */
   usesFullKeys?: boolean
   /** Whether the rule "pinned" is in use. */
   pinsLocalTargets?: boolean
-  /** Whether that rule leaves out probes, as it must while a member runs a release up to 0.8. */
+  /** Whether that rule leaves out probes, as it must while a member lacks the capability `localInstances`. */
   placesProbesBySlot?: boolean
   /** Whether the rule "first node" is in use. */
   prefersFirstNode?: boolean
@@ -74,8 +75,8 @@ function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   const [owner] = preferring(working, (node) => !lacks(node, target))
   if (owner === undefined) return ownerOfUnscraped(target, onMachine, candidates)
 
-  // An older node does not pin targets. All nodes must then follow its rules, or each could leave the target to another
-  if (owner.isOlder === true && !lacks(owner, target)) return ownerOfUnpinned(assignment, target)
+  // If the owner pins no targets, all nodes must follow its rules, or each could leave the target to another
+  if (owner.assumesEqualTargets === true && !lacks(owner, target)) return ownerOfUnpinned(assignment, target)
   return { node: owner.number, reason: 'own-machine' }
 }
 
@@ -92,7 +93,7 @@ function ownerOfUnscraped(
   if (home.isLongAbsent !== true) return { ...unscraped, node: nobody }
 
   const { holders } = placementOf(candidates, target, { usesFullKeys: false })
-  const recorder = holders.find((node) => node.isOlder !== true && !lacks(node, target))
+  const recorder = holders.find((node) => node.assumesEqualTargets !== true && !lacks(node, target))
   return { ...unscraped, node: recorder?.number ?? nobody }
 }
 
@@ -143,25 +144,26 @@ function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: 
 
 /** The node of the slot if it is able to do the item, or else a stand-in. */
 function chooseHolder(holders: readonly NodeFacts[], item: WorkItem, slot: number, assigned: NodeId): NodeId {
-  const hasOlderNodes = holders.some(({ isOlder }) => isOlder === true)
+  const allAvoidSlowNodes = holders.every((node) => node.assumesEqualTargets !== true)
   const bestOf = (nodes: readonly NodeFacts[]): NodeId => {
     // If the job fails everywhere, `preferring` keeps all nodes, and each continues with the targets that it knows
     const able = preferring(nodes, ({ failingJobs }) => !failingJobs.includes(item.job))
     // The node of the slot keeps the item even if it is slow, until the planner moves the slot
     if (numbersOf(able).includes(assigned)) return assigned
 
-    const quick = hasOlderNodes ? able : preferring(able, ({ isSlow }) => isSlow !== true)
+    const quick = allAvoidSlowNodes ? preferring(able, ({ isSlow }) => isSlow !== true) : able
     return standIn(slot, numbersOf(quick))
   }
 
-  // To agree with older nodes, choose among all holders first. Choose again only if that holder lacks the target.
+  // To agree with nodes that assume equal targets, choose among all holders first. Choose again only if that holder
+  // lacks the target.
   const firstChoice = bestOf(holders)
   // A holder with an inventory is known to have the target, if perhaps with other labels
   const knowing = holders.filter((node) => node.inventory !== null || !lacks(node, item))
   if (numbersOf(knowing).includes(firstChoice)) return firstChoice
 
-  // An older node would not notice that it has to stand in
-  return bestOf(knowing.filter(({ isOlder }) => isOlder !== true))
+  // A node that assumes equal targets would not notice that it has to stand in
+  return bestOf(knowing.filter((node) => node.assumesEqualTargets !== true))
 }
 
 function numbersOf(nodes: readonly NodeFacts[]): NodeId[] {

@@ -1,4 +1,4 @@
-// A node of an older release does not know the kinds of shared state that were added later, so it is not asked for them.
+// A node of an older release does not know the shared state that was added later, so it is not asked for it.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { nodeSupports, type Capability } from '../../protocols/bus/older-members.ts'
 import type { GossipResponse } from '../../protocols/bus/peer-message.ts'

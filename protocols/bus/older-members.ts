@@ -25,7 +25,7 @@ export const firstFormats = {
   accounting: 3,
   /** Such a node is asked neither to verify its replicas nor to serve repairs. */
   repairs: 3,
-  /** Replicas read foreign blocks instead of importing them, so a node sends the blocks that it brings to all others. */
+  /** Replicas read foreign blocks instead of importing them, so a node sends its brought blocks to all others. */
   blockImports: 3,
   /** The planner does not wait for the disk report of such a node. */
   diskReports: 3,

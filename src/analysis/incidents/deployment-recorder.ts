@@ -2,7 +2,7 @@
 //
 // It works by hours rather than by incidents, so a thousand alerts cost no more reads than one. Nothing says which
 // hours are done: after a start, all hours with incidents are examined again, a few in each round. That also covers
-// downtimes and incidents of older releases.
+// downtimes, and incidents that were recorded without deployments.
 //
 // An incident is the record of one alert from its start to its end. A deployment is a change of a target's version.
 // "Around" an incident are its first hour with some time before it, and some time before and after its end.

@@ -20,8 +20,8 @@ import { readState, writeState } from '../../core/ports/state-file.ts'
 export type PushgatewayMembership = Readonly<{
   number: NodeId
   /**
-   * Whether this node was no member before its start. Members of release 0.4 record no drains, so only the node itself
-   * may know.
+   * Whether this node was no member before its start. Only the node itself may know, because not all members record
+   * drains (older-drains.ts).
    */
   wasDrained: boolean
   table: Readonly<{ revision: number; nodes: readonly Pick<ClusterNode, 'number' | 'name' | 'state'>[] }>

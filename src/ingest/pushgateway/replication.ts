@@ -24,6 +24,7 @@ import { Serial } from '../../core/base/serial.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 import type { DrainRecord, PushgatewayMembership } from './drains.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
+import { knowsDrains } from './older-drains.ts'
 import { readVersionedGroups, writeGroups, type Persistence } from './persistence.ts'
 import type { PushStore } from './store.ts'
 import {
@@ -165,9 +166,9 @@ export class PushReplication {
         return writeGroups(groups, versions)
       }
       case 'pull':
-        // If either node was drained, refuse the offer and report the drains. Release 0.4, which sends no `drains`,
-        // would mistake this response for a success. If such a sender was drained, `#pull` throws instead
-        if (request.drains !== undefined && (this.#isDrained || record.isDrained(request.from)))
+        // If either node was drained, refuse the offer and report the drains. If the sender would not understand
+        // the refusal and was drained, `#pull` throws instead
+        if (knowsDrains(request) && (this.#isDrained || record.isDrained(request.from)))
           return { groups: null, drains: record.drains }
         await this.#pull(request.from, request.keys)
         return null
@@ -208,9 +209,9 @@ export class PushReplication {
       this.#unreachable.delete(node)
       if (groups === null) return true
 
-      // This node may have been drained unawares, while its process was suspended. Release 0.4 neither reports drains
-      // nor refuses a drained node's groups, so check that node's table
-      if (drains === undefined) await peers.learnTable(node)
+      // This node may have been drained unawares, while its process was suspended. If the other node cannot say so,
+      // its table does
+      if (!knowsDrains({ drains })) await peers.learnTable(node)
       const theirs = new Map(groups)
       return transfers.run(async () => {
         // Stop if either node has turned out to be drained

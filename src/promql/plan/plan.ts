@@ -50,7 +50,7 @@ export type PlanOptions = Readonly<{
   lookbackMs: number
   /** Step of subqueries that do not state one. May depend on the range. */
   defaultSubqueryStepMs: number | ((rangeMs: number) => number)
-  /** Leaves get no `operations`, because a node of an older release would ignore them. */
+  /** Leaves get no `operations`, because some node of the hive cannot run them. */
   plainLeaves?: boolean
   /** Default: none. */
   features?: Partial<PromqlFeatures>

@@ -12,6 +12,7 @@ import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
+import { assumedReachability } from '../older-releases/reachability.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
@@ -36,8 +37,6 @@ const aloneMsMax = 5_000
 const blockedMsMax = 60_000
 /** How long it waits for replicas that show no progress. Opening or verifying a large one takes minutes. */
 const stalledMsMax = 600_000
-/** Releases up to 0.7 cannot say whether they reach a node. They do once the DNS cache of Kubernetes has expired. */
-const dnsCacheMs = 30_000
 
 export class Availability {
   readonly #deps: AvailabilityDependencies
@@ -106,8 +105,7 @@ export class Availability {
     const { membership, peers, clock } = this.#deps
     try {
       const report = await peers.request(number, { kind: 'reach', node: membership.number }, requestDeadlineMs)
-      // An older release gives an empty response
-      return report ?? { isReached: clock.monotonicMs() - this.#startMs >= dnsCacheMs, isAvailable: true }
+      return report ?? assumedReachability(clock.monotonicMs() - this.#startMs)
     } catch {
       // A node that is down or starting counts as reaching this one, so that it is not waited for. But a node whose
       // heartbeats have a disk report has opened its storage, and may just be busy

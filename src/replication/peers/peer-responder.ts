@@ -276,7 +276,6 @@ export class PeerResponder {
     const { own, workers, disk, membership } = this.#deps
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#transfers.create(async (directory) => {
-      // The block may use the dense format only if the releases of all members can read that format.
       const mayBeDense = allSupport(membership.table, 'denseBlocks')
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
       if (key === undefined) {

@@ -109,7 +109,6 @@ export class Peers {
     }
 
     reservedBody?.checkComplete()
-    // `currentResponse` converts the responses of older releases.
     if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
     if (response.status === 500) {
       const failure = decodeFailure(response.body)

@@ -445,7 +445,7 @@ export class HiveHolders implements SeriesHolders {
 
     if (node === this.#membership.number) return this.#own.request(operation, request, options, signal)
     const whole = operationRequest(operation, request, options)
-    // If all releases in the hive understand it, send only the part of the isolation that concerns these shards
+    // Where possible, send only the part of the isolation that concerns these shards
     const mayNarrow = allSupport(this.#membership.table, 'shardIsolation')
     return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
   }

@@ -59,7 +59,6 @@ export function isolationSource(
   return async (ruleTimeMs) => {
     const isRule = ruleTimeMs !== undefined
     const { table } = membership
-    // Older nodes ignore isolation, so disable it until all are upgraded
     if (!allSupport(table, 'isolation')) return { isolation: [] }
 
     const startMs = clock.monotonicMs()

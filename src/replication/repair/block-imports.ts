@@ -71,7 +71,7 @@ export class BlockImports {
     })
   }
 
-  /** False while a member runs an older release, whose replicas read foreign blocks instead of importing them. */
+  /** While imports are off, replicas read foreign blocks where they are. */
   get isOn(): boolean {
     return allSupport(this.#deps.membership.table, 'blockImports')
   }

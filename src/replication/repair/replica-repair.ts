@@ -119,8 +119,8 @@ export class ReplicaRepair {
   }
 
   /**
-   * The losses to repair. Imports are off while a member runs an older release. A loss then needs no repair if it is
-   * covered: queries read its samples from a local foreign block.
+   * The losses to repair. While imports are off, a loss needs no repair if it is covered: queries read its samples
+   * from a local foreign block.
    */
   #lossesOf(shard: ShardId): Loss[] {
     return this.#deps.workers.losses.all.filter(

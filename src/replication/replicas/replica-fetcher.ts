@@ -106,7 +106,7 @@ export class ReplicaFetcher {
       for (const file of files) await this.#fetchFile(download, file, progress)
       await this.#fetchForeignDeletions(download, offered)
 
-      // Blocks of older releases lack the hive's identity, and would be taken for those of another Promhive
+      // A block that lacks the hive's identity would be taken for those of another Promhive
       claimBlocks(disk, `${staging}/blocks`, hive)
 
       await this.#installer.install(shard, staging, manifest, dropOld, reusesBlocks)
@@ -172,7 +172,7 @@ export class ReplicaFetcher {
       if (local === 'ofOldReplica' && !incomplete.some(({ ulid }) => ulid === name)) this.#linkBlock(staging, files)
   }
 
-  /** The list of the source's blocks and losses; null if the source runs an older release. */
+  /** The list of the source's blocks and losses; null if the source has sent none. */
   async #fetchManifest(download: Download, files: readonly CopiedFile[]): Promise<Manifest | null> {
     const file = files.find(({ name }) => name === 'shard/manifest')
     if (file === undefined) return null

@@ -21,7 +21,7 @@ export class ReplicaInstaller {
 
   /**
    * Replaces the old replica by the staged one.
-   * @param manifest that of the staged replica; null if its source runs an older release.
+   * @param manifest that of the staged replica; null if its source has sent none.
    * @param dropOld drops the old replica, but leaves its blocks.
    * @param reusesBlocks whether blocks of the old replica may join the new one.
    */

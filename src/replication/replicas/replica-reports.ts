@@ -54,7 +54,7 @@ export async function requestReports(
     reports.discarded.push(view.applied[0]!)
     reports.acked.set(node, view.acked[0]!)
 
-    // The position is null if the node has no open replica, and undefined if it runs an older release.
+    // The position is null if the node has no open replica, and undefined if it reports no positions.
     const position = view.places[0]
     if (position === null && ready.includes(node)) reports.isUnresponsive = true
     if (position === null || position === undefined) return

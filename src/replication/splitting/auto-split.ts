@@ -76,7 +76,7 @@ export class AutoSplit {
     const nodes = currentNodes(table)
     const areAllMembersUp =
       !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
-    // No other split may be pending, and all nodes must run a release that supports splits.
+    // No other split may be pending.
     const mayGrow =
       areAllMembersUp && shards === wantedShards(table) && shards < hiveShardsMax && allSupport(table, 'splits')
     const series = mayGrow ? await this.#mostSeries() : 0

@@ -132,7 +132,7 @@ async function sealSamples(
   }
 }
 
-/** A data directory of release 0.3 has neither an id nor an origin file, so its missed deletions are unknown. */
+/** Without an id or an origin file, it is unknown which deletions a data directory has missed. */
 function isIdentified(origin: StorageOrigin, dataDirectory: string, { disk, logger }: JoinDependencies): boolean {
   return Boolean(origin.id) || readOrigin(disk, dataDirectory, logger) !== null
 }

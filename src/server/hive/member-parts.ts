@@ -160,7 +160,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   for (const shard of deps.outdated) replicas.renew(shard)
 
   // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined. They are normally
-  // imported as foreign blocks, and only sent to every node while a member runs a release before 0.3
+  // imported as foreign blocks, and only sent to every node while a member lacks `blockImports`
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   // A round of maintenance makes the workers open the blocks that have appeared on the disk
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))

@@ -316,7 +316,7 @@ export class MemberStorage implements HivePart {
     return upgradeForDenseBlocks(membership.table)
   }
 
-  /** Whether all members run a release that can import blocks of another storage. */
+  /** Whether all members can import blocks of another storage. */
   get importsBlocks(): boolean {
     return allSupport(this.#deps.membership.table, 'blockImports')
   }

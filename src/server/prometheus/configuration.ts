@@ -258,7 +258,7 @@ export function sharedChecksumOf(
   { example }: Pick<LoadSettings, 'example'>,
 ): string {
   // The names of groups saved through the API count too. Otherwise such a group could be assigned to a node that lacks
-  // it, such as one of release 0.2
+  // it
   const saved = utf8Bytes(
     groups.map((group) => (group.saved === undefined ? '' : `${group.file};${group.name}\0`)).join(''),
   )

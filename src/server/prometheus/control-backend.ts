@@ -70,7 +70,7 @@ export function targetsBackend({
   isMetadataShared,
 }: ControlDependencies): TargetsBackend {
   return {
-    // Limits must hold for the targets of all nodes together, and older nodes send all of theirs
+    // Selects again, because limits hold for all nodes together, and a node may ignore the selection
     active: async (selection = {}, warnings) =>
       selectTargets(await request(channels.activeTargets, selection, warnings), selection),
     counts: async (filter, warnings) =>

@@ -12,7 +12,7 @@
 //   … but its shard has the time a repair, another replica           pending
 //   a bucket's source appears    another program, a crash            uncovered, and pending
 //   a bucket's block is lost     damage, removal without a mark      lost, and pending
-//   a deletion appears           one of release 0.2 is repeated      pending, if it is uncovered
+//   a deletion appears           a local-only one is repeated        pending, if it is uncovered
 //
 // The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks
 // by their window, so a new disk has sources of the same names with fewer samples. Without a record all sources are

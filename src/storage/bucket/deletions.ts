@@ -97,7 +97,7 @@ export function deletedIn(
       ...exemptionsFrom(deletion.id, block),
       ...(isOfPartner ? rewrittenAfter(deletion, block, deletions) : []),
     ]
-    // Seams are small gaps that release 0.3 left between exemptions
+    // Seams are small gaps between exemptions, which would delete the downsampled points on both sides
     const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
     return [
       {

@@ -25,6 +25,7 @@ import { Fetcher } from './fetcher.ts'
 import { GuardedBucket } from './clients/guarded.ts'
 import { withMountCheck } from './clients/mounted.ts'
 import { Maintenance, type MaintenanceOptions } from './maintenance.ts'
+import { isMadeForBucket } from './older-addresses.ts'
 import { groupsOf, overlaps } from './overview.ts'
 import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
@@ -345,10 +346,9 @@ export class History {
   /** Divides deletions of the storage. Those that were made for this bucket, or are stored in it, apply `here`. */
   #byBucket(deletions: readonly Deletion[]): Readonly<Record<'here' | 'elsewhere', Deletion[]>> {
     const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
-    const { last: address, beforeUpgrade } = this.#usedBuckets()
-    // Releases before 0.8 recorded only the name
-    const isHere = ({ id, bucket = beforeUpgrade }: Deletion): boolean =>
-      bucket === address || bucket === this.#deps.bucket.name || listed.has(id)
+    const used = this.#usedBuckets()
+    const isHere = (deletion: Deletion): boolean =>
+      isMadeForBucket(deletion, used, this.#deps.bucket.name) || listed.has(deletion.id)
 
     const groups = Object.groupBy(this.#withPresentOwners(deletions), (one) => (isHere(one) ? 'here' : 'elsewhere'))
     return { here: [], elsewhere: [], ...groups }

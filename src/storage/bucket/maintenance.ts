@@ -241,7 +241,7 @@ export class Maintenance {
     for (const { block } of due) {
       // Keep a block that was merged into one that is now damaged: it may have the last intact copy of its samples
       if (mergedFrom(block, damaged).length > 0) continue
-      // Tools, other compactors and releases before 0.8 mark blocks without a check
+      // A mark proves nothing, because tools and other compactors mark blocks without a check
       if (!(await checks.areIntact(mergedFrom(block, staying)))) continue
       // the mark is read again, because a user may have removed or renewed it since the bucket was listed
       const markedMs = await readDeletionMark(bucket, block.ulid)

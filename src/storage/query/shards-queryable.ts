@@ -37,7 +37,7 @@ export function shardsQueryable({
     chunks: (request, read) => readRange(operations.chunks, request, read),
     exemplars: (request, read) => readRange(operations.exemplars, request, read),
     direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
-    // `plainLeaves` means that the hive has older nodes, which cannot run a pushdown
+    // A pushdown needs the operations that plain leaves lack
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
       return {

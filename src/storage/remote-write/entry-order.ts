@@ -1,7 +1,6 @@
-// The order in which an endpoint handles the entries of a record. Entries are numbered with the floats first and then
-// the histograms, and that is the usual order. With n entries in the record, the index in a position (positions.ts) is
-// the entry's number in the usual order, and 2n + its rank in mixed order. Earlier releases used the indexes below 2n
-// for all records, so their positions skip nothing in mixed order.
+// The order in which an endpoint handles the entries of a record, which are its floats and its native histograms.
+// Entries are numbered with the floats first, and that is the usual order. But a receiver rejects a histogram after a
+// newer float of its series, such as a staleness marker. A record with such a histogram is handled in mixed order.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { HistogramOrder, orderKey } from '../../../protocols/bus/histogram-order.ts'
 import type { AnnouncedSeries } from '../shards/shared/announced.ts'
@@ -17,16 +16,25 @@ export function mixedOrder(
   { hashes }: SentSeries,
 ): number[] | null {
   if (length === 0 || histograms.length === 0) return null
-  // Outside a hive, two refs of a series share only its hash.
-  const keyOf = (ref: number): number => orderKey(ref, hashes[(announced.refs[ref] ?? 0) - 1], announced.replicas)
+
+  const keyOf = (ref: number): number => {
+    // −1 if the ref is not announced. It then has no hash, and is ordered on its own
+    const series = (announced.refs[ref] ?? 0) - 1
+    // Outside a hive, two refs with equal labels have different numbers in `SentSeries`, and share only the hash
+    const labelsHash = hashes[series]
+    return orderKey(ref, labelsHash, announced.replicas)
+  }
   const order = new HistogramOrder(histograms, (index) => keyOf(histograms[index]!.ref))
+
   const entries: number[] = []
   const addHistogram = (index: number): void => void entries.push(length + index)
   for (let i = 0; i < length; i++) {
     order.before(keyOf(refs[i]!), times[i]!, addHistogram)
     entries.push(i)
   }
-  if (entries.length === length) return null
+  const hasEarlyHistograms = entries.length > length
+  if (!hasEarlyHistograms) return null
+
   order.rest(addHistogram)
   return entries
 }

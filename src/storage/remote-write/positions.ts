@@ -1,5 +1,6 @@
 // Describes how far remote write has come in the log. `Positions` has two numbers for each log shard: the offset of a
-// record, and the index of the first entry (sample) in it that has not been handled.
+// record, and the index of the first entry (sample) in it that has not been handled. The index is the entry's number,
+// or in mixed order (entry-order.ts) its rank plus `firstMixedIndex`.
 export type Positions = Float64Array
 /**
  * Places a record in time, by which senders keep pace (pace.ts). `writtenMs` is when it was written to the log.

@@ -8,6 +8,7 @@ import type { AnnouncedSeries } from '../shards/shared/announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { mixedOrder } from './entry-order.ts'
+import { firstMixedIndex } from './older-positions.ts'
 import type { Timing, WriteShard } from './write-shard.ts'
 import { exemplarsByRef, takeExemplars, type RecordExemplars } from './exemplars.ts'
 import { decision, receiverBoundMs } from '../shards/shared/decisions.ts'
@@ -97,7 +98,7 @@ export class SampleRouter {
     // The order does not depend on the options, because positions outlast a change of them.
     const order = mixedOrder(batch, reader.announced, reader.series)
     const count = length + histograms.length
-    const first = order === null ? 0 : 2 * count
+    const first = order === null ? 0 : firstMixedIndex(count)
     let newestMs = order === null ? this.#floats(taking, 0, length, 0) : -Infinity
     for (let i = order === null ? length : 0; i < count; i++) {
       const entry = order?.[i] ?? i

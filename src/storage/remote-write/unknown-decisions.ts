@@ -1,5 +1,5 @@
-// Releases up to 0.3 kept no decisions, so there are none for the backlog that they leave, nor for the records of a
-// damaged file. Such records are sent whole, and the receiver decides: a request that it refuses is sent again in parts
+// Handles records for which the storage's decisions are unknown, because their file is damaged or was never written.
+// Such records are sent whole, and the receiver decides: a request that it refuses is sent again in parts
 // (write-shard.ts). Only the duplicates of HA pairs are left out, because a receiver would accept them and mix the
 // samples of both servers.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'

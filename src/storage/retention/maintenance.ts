@@ -298,7 +298,7 @@ export class Maintenance {
         ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs)
         : this.#inBucket(uploaded, removed)
     await removeBlocks({ logger, removals: this.removals, drop: (some) => this.#drop(some) }, expiring)
-    // The first run also records what has expired under an earlier release
+    // The first run also records what has expired before, in case nothing has recorded it
     if (removed.size > 0 || isFirstRun)
       recordExpiry(this.#deps.disk, this.#deps.options.dataDirectory, expiredMs, logger)
     if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)

@@ -17,7 +17,7 @@ const conditions = [
   [{}, { failingJobs: ['j'] }],
   [{}, { missingTargets }],
   [{}, { isSlow: true }],
-  [{}, { isOlder: true }],
+  [{}, { assumesEqualTargets: true }],
 ]
 const states = conditions.reduce((all, some) => all.flatMap((one) => some.map((other) => ({ ...one, ...other }))))
 const nodeWith = (state, i) => ({
@@ -31,7 +31,7 @@ const nodeWith = (state, i) => ({
 
 /** All pairs of states, with a third node that is healthy, older or down. */
 const hives = states.flatMap((a) =>
-  states.flatMap((b) => [{}, { isOlder: true }, { absence: 'down' }].map((c) => [a, b, c].map(nodeWith))),
+  states.flatMap((b) => [{}, { assumesEqualTargets: true }, { absence: 'down' }].map((c) => [a, b, c].map(nodeWith))),
 )
 const decide = (nodes, item, pinsLocalTargets = true) =>
   ownerOf({ slots: [1], nodes, localInstances, pinsLocalTargets, prefersFirstNode: true }, item)
@@ -39,13 +39,13 @@ const decide = (nodes, item, pinsLocalTargets = true) =>
 const isPresent = ({ absence }) => absence === undefined
 const works = (node, nodes) =>
   isPresent(node) && (!node.isFull || nodes.filter(isPresent).every(({ isFull }) => isFull))
-const couldScrape = (node, nodes) => works(node, nodes) && !node.missingTargets && !node.isOlder
+const couldScrape = (node, nodes) => works(node, nodes) && !node.missingTargets && !node.assumesEqualTargets
 
 /** The nodes that know the item and take it. An older one decides with the facts that its release has. */
 function takersOf(nodes, item) {
   const olderView = nodes.map((node) => ({ ...node, isSlow: false, missingTargets: undefined }))
-  return nodes.filter(({ number, isOlder, missingTargets: lacks }) => {
-    const { node } = isOlder ? decide(olderView, item, false) : decide(nodes, item)
+  return nodes.filter(({ number, assumesEqualTargets, missingTargets: lacks }) => {
+    const { node } = assumesEqualTargets ? decide(olderView, item, false) : decide(nodes, item)
     return node === number && !lacks
   })
 }
@@ -62,7 +62,9 @@ it.each([
   {
     name: 'a stand-in is healthy if any node is',
     applies: (nodes) =>
-      isPresent(nodes[2]) && !nodes.some(({ isOlder }) => isOlder) && decide(nodes, remote).node !== 1,
+      isPresent(nodes[2]) &&
+      !nodes.some(({ assumesEqualTargets }) => assumesEqualTargets) &&
+      decide(nodes, remote).node !== 1,
     holds: (nodes) =>
       takersOf(nodes, remote).every((node) => !node.isSlow && !node.isFull && node.failingJobs.length === 0),
   },

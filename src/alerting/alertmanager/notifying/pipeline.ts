@@ -67,9 +67,8 @@ export class Pipeline {
   }
 
   /**
-   * Up to release 0.3, some groups had another key. A group keeps that legacy key while the notification log has firing
-   * alerts under it. Receivers identify an incident by the group's key, so it must be resolved under the key that
-   * opened it.
+   * A group uses its legacy key while the notification log has firing alerts under it. Receivers identify an incident
+   * by the group's key, so it must be resolved under the key that opened it.
    */
   chooseKey(group: AlertGroup): void {
     const { legacyKey } = group

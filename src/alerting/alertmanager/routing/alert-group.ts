@@ -7,7 +7,7 @@ export class AlertGroup {
   readonly route: Route
   readonly labels: Labels
   readonly #key: string
-  /** The key that the group had up to release 0.3; null if it is the same. */
+  /** The key with the route's `legacyKey`; null if it is the same. */
   readonly legacyKey: string | null
   usesLegacyKey = false
   readonly #alerts = new Map<string, Alert>()

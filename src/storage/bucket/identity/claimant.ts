@@ -43,7 +43,8 @@ import { DirectoryIdentity } from './directory-identity.ts'
 import type { Origin } from './identity-file.ts'
 import { hasBlocks, newRename, renamesBetween } from './label-change.ts'
 import { lineageOf } from './lineage.ts'
-import { putRename, renameKey, type Rename } from './renames.ts'
+import { unwrittenRenames } from './older-labels.ts'
+import { putRename, type Rename } from './renames.ts'
 import { holding, refusal, waiting, type Standing } from './standing.ts'
 
 export type ClaimOptions = Readonly<{
@@ -179,10 +180,8 @@ export class Claimant {
       this.#failure = ''
       if (history.listed === null) await history.list()
 
-      // Release 0.4 may have left renames on the disk that the bucket lacks
-      const listed = new Set(history.listed!.renames.map(renameKey))
-      for (const rename of this.#identity.stored.renames)
-        if (!listed.has(renameKey(rename))) await this.#putRename(rename)
+      for (const rename of unwrittenRenames(this.#identity.stored.renames, history.listed!))
+        await this.#putRename(rename)
 
       const previous = this.#previousLabels()
       const taking = labelsEqual(previous, this.#configuredLabels)
@@ -378,7 +377,7 @@ export class Claimant {
     const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
 
     if (all.length + rivals.length === 0) {
-      // Nobody claims the labels. But Thanos' sidecar and releases before 0.5 make no claims, so a change to labels
+      // Nobody claims the labels. But some uploaders, such as Thanos' sidecar, make no claims. So a change to labels
       // that have blocks is refused, unless a rename already links the old and the new labels.
       const isKnown = move === undefined || renames.length + renamesBetween(labels, move.from, listed).length > 0
       return isKnown || !hasBlocks(labels, listed) ? null : refused()

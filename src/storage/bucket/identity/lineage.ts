@@ -109,7 +109,7 @@ function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<La
   return reached
 }
 
-/** Thanos' sidecar and releases before 0.5 make no claims, so only their blocks show that they run. */
+/** Some uploaders, such as Thanos' sidecar, make no claims, so only their blocks show that they run. */
 function isUsedSince(labels: Labels, { to, atMs, untilMs }: Rename, { claims, entries }: Catalog): boolean {
   const users = holdersOf(labels, claims)
   const moved = holdersOf(to, claims)
@@ -137,7 +137,7 @@ export function separatedByRename(
   const isOneHive = ({ from, to }: SharedPast): boolean => {
     const a = holdersOf(from, claims)[0]?.hive
     const b = holdersOf(to, claims)[0]?.hive
-    // Nodes of older releases make no claims
+    // Without a claim, nothing says whose the labels were, so a hive takes them for its own
     return a === undefined ? isInHive : a !== '' && a === b
   }
   const apart = [

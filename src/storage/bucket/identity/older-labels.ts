@@ -1,5 +1,5 @@
 // Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name
-// their server.
+// their server. Releases before 0.5 make no claims, so only their blocks show which labels they use.
 import { utf8Text } from '../../../core/base/bytes.ts'
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../../core/model/labels.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -8,6 +8,7 @@ import { readServers } from '../catalog-file.ts'
 import type { Catalog } from '../catalog.ts'
 import { holdersOf } from './claims.ts'
 import { renamesBetween } from './label-change.ts'
+import { renameKey, type Rename } from './renames.ts'
 import { touches } from '../ranges.ts'
 
 /** How far the uploads of a running server may be behind those of this one. */
@@ -18,6 +19,12 @@ export function olderLabels(disk: Disk, directory: string): Labels | undefined {
   const path = `${directory}/coverage.json`
   const coverage = disk.exists(path) ? utf8Text(disk.read(path)) : ''
   return servers.find(({ labels }) => coverage.includes(JSON.stringify(` ${printLabels(labels)}`).slice(1)))?.labels
+}
+
+/** Release 0.4 kept its changes of labels on the disk. Returns those that it has not written to the bucket. */
+export function unwrittenRenames(onDisk: readonly Rename[], listed: Catalog): Rename[] {
+  const written = new Set(listed.renames.map(renameKey))
+  return onDisk.filter((rename) => !written.has(renameKey(rename)))
 }
 
 /**

@@ -24,8 +24,8 @@ export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }:
 }
 
 /**
- * The bucket's deletions that were made by the origin: the storage from which a backup's blocks come. Backups of
- * release 0.4 have no id, so their origin is recognized only if it has this server's labels.
+ * The bucket's deletions that were made by the origin: the storage from which a backup's blocks come. An origin
+ * without an id is recognized only if it has this server's labels.
  */
 export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)

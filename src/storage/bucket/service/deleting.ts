@@ -99,7 +99,7 @@ export class Deleting {
   }
 
   /**
-   * Fills the state from the ledger, and from the file of release 0.3. To be called once, before any query.
+   * Fills the state from the ledger, and from older-deletions.ts. To be called once, before any query.
    * @param inherited deletions that came with the storage's data, as in a backup. The ledger may not have them yet.
    */
   async load(ledger: readonly BatchDeletion[], inherited: readonly RequestedDeletion[] = []): Promise<void> {

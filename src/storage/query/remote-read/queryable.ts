@@ -9,7 +9,7 @@ import type { RemoteRead } from './reader.ts'
 
 /**
  * The selectors to request for a leaf: its own, and one for the native histograms that it shows as classic ones.
- * @param isPlain whether the hive has older nodes, which would return native histograms unconverted.
+ * @param isPlain whether the query has plain leaves, whose native histograms some nodes would return unconverted.
  */
 export function selectorsOf(leaf: LeavesRequest['leaves'][number], isPlain: boolean): AskedQuery[] {
   const { matchers, startMs, endMs, features } = leaf

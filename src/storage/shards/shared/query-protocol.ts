@@ -41,7 +41,7 @@ export type QueryRequest = Readonly<{
   /** Estimated cost, which the response shows next to the actual cost. */
   estimate: QueryCost | null
   defaultSubqueryStepMs: number
-  /** Plans leaves without further operations, which a node of an older release would ignore. */
+  /** Plans leaves without further operations, because a node lacks the capability `leafOperations`. */
   plainLeaves?: boolean
   /**
    * Joins and label functions may run on the shards only with leaves that read no samples before this time, because

@@ -85,7 +85,7 @@ export class BlockDeletions {
   /** Adds deletions to the ledger, and hides their samples in foreign blocks. */
   #record(shard: number, offset: number, given: readonly BatchDeletion[]): void {
     const { clock, isInHive, manifests, blocks, damage, passOn } = this.#deps
-    // A writer's clock may be ahead, and earlier releases give no time
+    // The time is optional, and a writer's clock may be ahead
     const latestMs = Math.floor(clock.nowMs()) + 1
     const deletions = given.map((one) => ({
       ...one,
