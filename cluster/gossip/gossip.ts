@@ -215,7 +215,7 @@ export class Gossip {
   }
 
   /** Exchanges all data with another member. @throws PromhiveError if it does not respond, or violates the protocol */
-  async exchange(to: NodeAddress, join: boolean): Promise<void> {
+  async exchange(to: NodeAddress, { join }: Readonly<{ join: boolean }>): Promise<void> {
     const response = await this.#request(
       to,
       this.#encodeAll(join, this.#deps.options.label),
@@ -279,7 +279,7 @@ export class Gossip {
     const { clock, options, logger } = this.#deps
     this.#exchanging = clock.after(delayMs, () => {
       const [other] = this.members.others(1, 'alive')
-      const done = other === undefined ? Promise.resolve() : this.exchange(other.address, false)
+      const done = other === undefined ? Promise.resolve() : this.exchange(other.address, { join: false })
       void done
         .catch((thrown: unknown) => logger.debug({ peer: other?.name, err: messageOf(thrown) }, 'Push/pull failed'))
         .then(() => this.#scheduleExchange(options.pushPullIntervalMs * crowdFactor(this.members.liveCount)))

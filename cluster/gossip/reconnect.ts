@@ -98,7 +98,7 @@ export class Reconnector {
         if (live.has(text) || this.#own.has(text) || this.#closed) return
         const wasHere = this.#gone.has(text)
         try {
-          await this.#gossip.exchange(address, true)
+          await this.#gossip.exchange(address, { join: true })
           joined++
           this.#metrics[wasHere ? 'reconnections' : 'refreshes'].inc()
           if (!this.#live().has(text) && (await this.#isSelf(address))) this.#own.add(text)
@@ -145,7 +145,7 @@ export class Reconnector {
         if (configured.has(text) || this.#closed) return
         try {
           if (await this.#ping(name, address)) {
-            await this.#gossip.exchange(address, true)
+            await this.#gossip.exchange(address, { join: true })
             this.#metrics.reconnections.inc()
           } else if (this.#gone.get(text)?.name === name) {
             this.#gone.delete(text)

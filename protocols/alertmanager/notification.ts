@@ -65,7 +65,7 @@ const headType = file<MeshEntry>('MeshHead')
  * @param headOnly skips hashes and data, the largest part of an entry; enough for comparing versions
  * @throws PromhiveError DECODE
  */
-export function decodeNotification(message: Uint8Array, headOnly = false): MeshNotification {
+export function decodeNotification(message: Uint8Array, { headOnly = false } = {}): MeshNotification {
   const { entry, expiresAt } = (headOnly ? headType : entryType).decode(message)
   if (entry === null || entry.receiver === null) throw new PromhiveError('DECODE', 'invalid state')
   const { groupKey, receiver, sentAt, firing = [], resolved = [], muted = [], data = [] } = entry

@@ -107,12 +107,12 @@ function matcherOf({ type, name, value }: MatcherMessage): Matcher {
 }
 
 /** Writes the silence preceded by its length, the format of files and messages. */
-export const encodeSilence = (mesh: MeshSilence): Uint8Array => encodeDelimited(encodeMesh(mesh, true))
+export const encodeSilence = (mesh: MeshSilence): Uint8Array => encodeDelimited(encodeMesh(mesh, { whole: true }))
 
 /** The size that Alertmanager compares with its limit: without the length, and with the matchers counted once. */
-export const silenceBytes = (mesh: MeshSilence): number => encodeMesh(mesh, false).length
+export const silenceBytes = (mesh: MeshSilence): number => encodeMesh(mesh, { whole: false }).length
 
-function encodeMesh(mesh: MeshSilence, whole: boolean): Uint8Array {
+function encodeMesh(mesh: MeshSilence, { whole }: Readonly<{ whole: boolean }>): Uint8Array {
   const { silence } = mesh
   const matcherSets = silence.matcherSets.map((set) => ({
     matchers: set.map(({ name, kind, value }) => ({ type: kinds.indexOf(kind), name, value })),

@@ -131,7 +131,7 @@ async function live(server, storage, random) {
       runtime,
       peer: lonePeer,
       events: null,
-      notificationMetrics: new NotificationMetrics(metrics, false),
+      notificationMetrics: new NotificationMetrics(metrics, { receiverNames: false }),
       silences: openSilences(clock),
       log: openNotifications(clock),
       openReceivers: ({ receivers }) => ({ receivers: new Map(receivers.map(receiverOf)), routeLabels: () => [] }),

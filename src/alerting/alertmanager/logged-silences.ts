@@ -24,7 +24,7 @@ export function loggedSilences(silences: Silences, logger: Logger, nowMs: () => 
   return {
     get: (id) => silences.get(id),
     all: () => silences.all(),
-    matching: (labels, withExpired) => silences.matching(labels, withExpired),
+    matching: (labels, options) => silences.matching(labels, options),
     count: () => silences.count(),
     onChange: (listener) => silences.onChange(listener),
     async set(draft) {

@@ -150,7 +150,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
 
   /** Stores an entry if it is newer than the known one and has not expired. @returns the stored bytes, or null */
   #keep(message: Uint8Array, whole: Uint8Array, mayBeExpired = false): Uint8Array | null {
-    const { groupKey, receiver, sentAtNs, expiresAtNs } = decodeNotification(message, true)
+    const { groupKey, receiver, sentAtNs, expiresAtNs } = decodeNotification(message, { headOnly: true })
     const nowMs = this.#options.clock.nowMs()
     const monotonicMs = this.#monotonicMs()
     const leftMs = nsToMs(expiresAtNs) - nowMs

@@ -33,7 +33,7 @@ export interface Silences {
    * silences there are.
    * @param withExpired also those that have expired, as long as they are kept.
    */
-  matching(labels: Labels, withExpired?: boolean): readonly Silence[]
+  matching(labels: Labels, options?: Readonly<{ withExpired?: boolean }>): readonly Silence[]
   /**
    * Creates or changes a silence, by Alertmanager's rules. It is changed in place if its matchers stay the same and the
    * change does not affect the past. Otherwise the old silence ends and a new one begins. Resolves to the id when the

@@ -166,7 +166,7 @@ export class SilenceStore implements Silences, GossipedState {
     for (const version of this.#versions.values()) if (!this.#isPastRetention(version)) yield version.mesh.silence
   }
 
-  matching(labels: Labels, withExpired = false): Silence[] {
+  matching(labels: Labels, { withExpired = false } = {}): Silence[] {
     const { clock } = this.#options
     const startMs = clock.monotonicMs()
     const nowMs = clock.nowMs()

@@ -28,34 +28,35 @@ import {
 const any = 'reflect.Value'
 const empty = 'interface {}'
 
-function builtin(
-  params: readonly string[],
-  variadic: boolean,
-  call: (args: readonly unknown[]) => unknown,
-): TemplateFunction<unknown> {
-  return { params, variadic, call }
-}
+type Call = (args: readonly unknown[]) => unknown
+
+const fixed = (params: readonly string[], call: Call): TemplateFunction<unknown> => ({ params, variadic: false, call })
+const variadic = (params: readonly string[], call: Call): TemplateFunction<unknown> => ({
+  params,
+  variadic: true,
+  call,
+})
 
 export const builtins: ReadonlyMap<string, TemplateFunction<unknown>> = new Map([
-  ['and', builtin([any, any], true, () => undefined)],
-  ['or', builtin([any, any], true, () => undefined)],
-  ['call', builtin([any, any], true, () => undefined)],
-  ['not', builtin([any], false, ([value]) => !isTrue(value))],
-  ['len', builtin([any], false, ([value]) => length(value))],
-  ['index', builtin([any, any], true, ([item, ...indexes]) => indexes.reduce(index, requireItem(item, 'index')))],
-  ['slice', builtin([any, any], true, ([item, ...indexes]) => slice(item, indexes))],
-  ['html', builtin([empty], true, (args) => escapeHtml(textOfArguments(args)))],
-  ['js', builtin([empty], true, (args) => escapeJs(textOfArguments(args)))],
-  ['urlquery', builtin([empty], true, (args) => escapeQuery(textOfArguments(args)))],
-  ['print', builtin([empty], true, sprint)],
-  ['println', builtin([empty], true, sprintln)],
-  ['printf', builtin(['string', empty], true, ([format, ...args]) => sprintf(format as string, args))],
-  ['eq', builtin([any, any], true, ([first, ...others]) => equalsAny(first, others))],
-  ['ne', builtin([any, any], false, ([a, b]) => !equalsAny(a, [b]))],
-  ['lt', builtin([any, any], false, ([a, b]) => less(a, b))],
-  ['le', builtin([any, any], false, ([a, b]) => less(a, b) || equalsAny(a, [b]))],
-  ['gt', builtin([any, any], false, ([a, b]) => !(less(a, b) || equalsAny(a, [b])))],
-  ['ge', builtin([any, any], false, ([a, b]) => !less(a, b))],
+  ['and', variadic([any, any], () => undefined)],
+  ['or', variadic([any, any], () => undefined)],
+  ['call', variadic([any, any], () => undefined)],
+  ['not', fixed([any], ([value]) => !isTrue(value))],
+  ['len', fixed([any], ([value]) => length(value))],
+  ['index', variadic([any, any], ([item, ...indexes]) => indexes.reduce(index, requireItem(item, 'index')))],
+  ['slice', variadic([any, any], ([item, ...indexes]) => slice(item, indexes))],
+  ['html', variadic([empty], (args) => escapeHtml(textOfArguments(args)))],
+  ['js', variadic([empty], (args) => escapeJs(textOfArguments(args)))],
+  ['urlquery', variadic([empty], (args) => escapeQuery(textOfArguments(args)))],
+  ['print', variadic([empty], sprint)],
+  ['println', variadic([empty], sprintln)],
+  ['printf', variadic(['string', empty], ([format, ...args]) => sprintf(format as string, args))],
+  ['eq', variadic([any, any], ([first, ...others]) => equalsAny(first, others))],
+  ['ne', fixed([any, any], ([a, b]) => !equalsAny(a, [b]))],
+  ['lt', fixed([any, any], ([a, b]) => less(a, b))],
+  ['le', fixed([any, any], ([a, b]) => less(a, b) || equalsAny(a, [b]))],
+  ['gt', fixed([any, any], ([a, b]) => !(less(a, b) || equalsAny(a, [b])))],
+  ['ge', fixed([any, any], ([a, b]) => !less(a, b))],
 ])
 
 function requireItem(item: unknown, verb: string): unknown {

@@ -67,7 +67,7 @@ export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, T
   ['humanizePercentage', onNumber(humanizePercentage)],
   ['humanizeTimestamp', onNumber(humanizeTimestamp)],
   ['toTime', onNumber(timeOf)],
-  ['toDuration', onNumber((seconds) => new DurationValue(wholeNanos(seconds * 1e9), true))],
+  ['toDuration', onNumber((seconds) => new DurationValue(wholeNanos(seconds * 1e9), { pointer: true }))],
   ['now', row([], (_, { env }) => env.nowMs / 1000)],
   ['pathPrefix', row([], (_, { env }) => env.pathPrefix)],
   ['externalURL', row([], (_, { env }) => env.externalUrl)],

@@ -63,15 +63,15 @@ export const escapers: Readonly<Record<EscaperName, (value: unknown) => string>>
   srcsetEscaper(value) {
     const text = textOf(value)
     if (kindOf(value) === 'Srcset') return text
-    if (kindOf(value) === 'URL') return processUrl(text, true).replaceAll(',', '%2c')
+    if (kindOf(value) === 'URL') return processUrl(text, { keepReserved: true }).replaceAll(',', '%2c')
     return text.split(',').map(srcsetElement).join(',')
   },
   urlFilter(value) {
     const text = textOf(value)
     return kindOf(value) === 'URL' || isSafeUrl(text) ? text : `#${filtered}`
   },
-  urlEscaper: (value) => processUrl(textOf(value), kindOf(value) === 'URL'),
-  urlNormalizer: (value) => processUrl(textOf(value), true),
+  urlEscaper: (value) => processUrl(textOf(value), { keepReserved: kindOf(value) === 'URL' }),
+  urlNormalizer: (value) => processUrl(textOf(value), { keepReserved: true }),
   jsValEscaper: jsValue,
   jsStrEscaper: (value) => replace(textOf(value), kindOf(value) === 'JSStr' ? jsFormsNoBackslash : jsForms),
   jsTmplLitEscaper: (value) => replace(textOf(value), jsTemplateForms),
@@ -226,7 +226,7 @@ function isSafeUrl(text: string): boolean {
  * Percent-encodes characters that a URL cannot have. `keepReserved` keeps punctuation, and characters that are encoded
  * already.
  */
-function processUrl(text: string, keepReserved: boolean): string {
+function processUrl(text: string, { keepReserved }: Readonly<{ keepReserved: boolean }>): string {
   const kept = keepReserved ? /[!#$&*+,/:;=?@[\]\-._~a-zA-Z0-9]/ : /[-._~a-zA-Z0-9]/
   if (!/[^-._~a-zA-Z0-9]/.test(text)) return text
   let out = ''
@@ -246,7 +246,7 @@ function processUrl(text: string, keepReserved: boolean): string {
 function srcsetElement(text: string): string {
   const found = /^([\t\n\f\r ]*)([^\t\n\f\r ]*)([\t\n\f\r a-zA-Z0-9]*)$/.exec(text)
   if (found === null || !isSafeUrl(found[2]!)) return `#${filtered}`
-  return found[1]! + processUrl(found[2]!, true) + found[3]!
+  return found[1]! + processUrl(found[2]!, { keepReserved: true }) + found[3]!
 }
 
 /** A JavaScript expression for the value: JSON, with spaces around it if it could join a neighbouring word. */

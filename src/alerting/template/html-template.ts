@@ -33,7 +33,7 @@ import { FunctionError } from './value.ts'
  */
 export function escapeTemplate<E>(
   template: Template<E>,
-  byName = true,
+  { byName = true } = {},
 ): { kind: 'ok'; template: Template<E> } | { kind: 'failed'; message: string } {
   const escaper = new TemplateEscaper(template.bodies)
   const main = escaper.escapeRoot(template.name)

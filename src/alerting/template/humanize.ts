@@ -1,3 +1,4 @@
+import { utc } from '../../core/base/time-zone.ts'
 import { goFloatProblem, parseGoFloat } from '../../core/model/number-text.ts'
 import { formatFloat } from './float-text.ts'
 import { printTime } from './time.ts'
@@ -92,7 +93,7 @@ export function timeOf(value: number): TimeValue {
     )
   }
   const whole = nanos >= 2 ** 63 ? (1n << 63n) - 1n : BigInt(Math.trunc(nanos))
-  return new TimeValue((whole / 1_000_000n) * 1_000_000n, true)
+  return new TimeValue((whole / 1_000_000n) * 1_000_000n, utc, { pointer: true })
 }
 
 export function humanizeTimestamp(value: number): string {

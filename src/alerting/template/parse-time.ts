@@ -147,7 +147,7 @@ export function parseTime(layout: string, text: string): TimeValue {
   if (at < text.length) fail(`: extra text: ${quote(text.slice(at))}`)
   const nanos = nanosOf(parts, (what) => fail(`: ${what} out of range`))
   const { offsetSeconds: seconds, zoneName: name } = parts
-  return new TimeValue(nanos, false, seconds === 0 && ['', 'UTC'].includes(name) ? utc : () => ({ seconds, name }))
+  return new TimeValue(nanos, seconds === 0 && ['', 'UTC'].includes(name) ? utc : () => ({ seconds, name }))
 }
 
 function nanosOf(parts: Parts, outOfRange: (what: string) => never): bigint {

@@ -207,9 +207,9 @@ export const timeMethods: Methods<TimeValue> = {
   UnixMicro: { params: noParams, call: (t) => floorDivide(t.nanos, 1_000n) },
   UnixNano: { params: noParams, call: (t) => t.nanos },
   UTC: { params: noParams, call: (t) => new TimeValue(t.nanos) },
-  Local: { params: noParams, call: (t) => new TimeValue(t.nanos, false, localZone()) },
+  Local: { params: noParams, call: (t) => new TimeValue(t.nanos, localZone()) },
   String: { params: noParams, call: (t) => printTime(t.nanos, t.zone) },
-  In: { params: ['*time.Location'], call: (t, [location]) => new TimeValue(t.nanos, false, zoneIn(location)) },
+  In: { params: ['*time.Location'], call: (t, [location]) => new TimeValue(t.nanos, zoneIn(location)) },
   Location: { params: noParams, call: (t) => new LocationValue(t.zone) },
   IsDST: { params: noParams, call: isSummerTime },
   GoString: { params: noParams, call: printGoTime },
@@ -219,7 +219,7 @@ export const timeMethods: Methods<TimeValue> = {
   Format: { params: ['string'], call: (t, [layout]) => formatTime(t.nanos, layout as string, t.zone) },
   Add: {
     params: ['time.Duration'],
-    call: (t, [by]) => new TimeValue(t.nanos + (by as DurationValue).nanos, false, t.zone),
+    call: (t, [by]) => new TimeValue(t.nanos + (by as DurationValue).nanos, t.zone),
   },
   AddDate: {
     params: ['int', 'int', 'int'],
@@ -238,12 +238,12 @@ export const timeMethods: Methods<TimeValue> = {
     call: (t, [by]) => {
       const unit = (by as DurationValue).nanos
       const rest = remainder(t.nanos, unit)
-      return new TimeValue(t.nanos - rest + (unit > 0n && rest * 2n >= unit ? unit : 0n), false, t.zone)
+      return new TimeValue(t.nanos - rest + (unit > 0n && rest * 2n >= unit ? unit : 0n), t.zone)
     },
   },
   Truncate: {
     params: ['time.Duration'],
-    call: (t, [by]) => new TimeValue(t.nanos - remainder(t.nanos, (by as DurationValue).nanos), false, t.zone),
+    call: (t, [by]) => new TimeValue(t.nanos - remainder(t.nanos, (by as DurationValue).nanos), t.zone),
   },
 }
 
@@ -263,7 +263,7 @@ function addDate({ nanos: moment, zone }: TimeValue, years: number, monthsMore: 
   const local = BigInt(daysOf(year, month + 1, 1) + time.day - 1 + days) * BigInt(dayMs) * 1_000_000n + ofDay
   // Uses the offset of that day. If the clocks change within the day, the offset before the change is the first guess
   const guess = local - BigInt(offsetSeconds(moment, zone)) * secondNanos
-  return new TimeValue(local - BigInt(offsetSeconds(guess, zone)) * secondNanos, false, zone)
+  return new TimeValue(local - BigInt(offsetSeconds(guess, zone)) * secondNanos, zone)
 }
 
 /** Divides like Go: whole part and fraction separately, so that large values keep their digits. */

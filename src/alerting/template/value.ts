@@ -158,7 +158,7 @@ export class TimeValue {
   readonly nanos: bigint
   readonly pointer: boolean
   readonly zone: TimeZone
-  constructor(nanos: bigint, pointer = false, zone: TimeZone = utc) {
+  constructor(nanos: bigint, zone: TimeZone = utc, { pointer = false } = {}) {
     this.nanos = nanos
     this.pointer = pointer
     this.zone = zone
@@ -168,7 +168,7 @@ export class TimeValue {
 export class DurationValue {
   readonly nanos: bigint
   readonly pointer: boolean
-  constructor(nanos: bigint, pointer = false) {
+  constructor(nanos: bigint, { pointer = false } = {}) {
     this.nanos = nanos
     this.pointer = pointer
   }

@@ -192,7 +192,7 @@ function openAlertmanager(
       random,
       logger,
       metrics,
-      notificationMetrics: new NotificationMetrics(metrics, false),
+      notificationMetrics: new NotificationMetrics(metrics, { receiverNames: false }),
       runtime: new ActorRuntime({ clock, random, logger, metrics }),
       silences: new SilenceStore({ ...state, random, silencesMax: 0, silenceBytesMax: 0, isLabelName: () => true }),
       log: new NotificationStore(state),

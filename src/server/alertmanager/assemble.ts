@@ -130,7 +130,9 @@ export async function openAlertmanager(
   const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts })
   const peer = embeddedPeer ?? gossip
 
-  const notificationMetrics = new NotificationMetrics(metrics, features.has('receiver-name-in-metrics'))
+  const notificationMetrics = new NotificationMetrics(metrics, {
+    receiverNames: features.has('receiver-name-in-metrics'),
+  })
   if (!features.has('receiver-name-in-metrics'))
     for (const name of integrationNames) notificationMetrics.prepare(name, '')
 

@@ -79,7 +79,7 @@ export async function startAlertmanager(
       logger: silentLogger,
       metrics,
       events: null,
-      notificationMetrics: new NotificationMetrics(metrics, false),
+      notificationMetrics: new NotificationMetrics(metrics, { receiverNames: false }),
       runtime: testRuntime(clock),
       silences: new SilenceStore({ ...state, random, silencesMax: 0, silenceBytesMax: 0, isLabelName: isUtf8Name }),
       log: new NotificationStore(state),

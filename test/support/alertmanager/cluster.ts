@@ -135,7 +135,7 @@ export class AlertmanagerCluster {
         random: random.fork(),
         logger: silentLogger,
         metrics,
-        notificationMetrics: new NotificationMetrics(metrics, false),
+        notificationMetrics: new NotificationMetrics(metrics, { receiverNames: false }),
         runtime: testRuntime(clock, metrics),
         silences,
         log,

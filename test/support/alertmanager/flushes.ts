@@ -79,7 +79,7 @@ export function flushRig({
   const { log, silences, inhibitor, sends, peer, decisions } = rig
   const logger = { ...silentLogger, warn: () => rig.logged.push('warn'), error: () => rig.logged.push('error') }
   const events = { record: (event) => rig.events.push(event), idOf: () => 'id' }
-  const metrics = new NotificationMetrics(rig.registry, false)
+  const metrics = new NotificationMetrics(rig.registry, { receiverNames: false })
   const integrations = Array.from({ length: receivers }, (_, index) => receiverOf(rig, index, sendResolved))
   const pipeline = new Pipeline(
     {

@@ -126,7 +126,7 @@ export function peer(world: World, options: PeerOptions = {}): TestPeer {
       clock,
       random: seededRng(1),
       logger: silentLogger,
-      metrics: new NotificationMetrics(new MetricsRegistry(), false),
+      metrics: new NotificationMetrics(new MetricsRegistry(), { receiverNames: false }),
       log,
       peer: { position: () => position, settled: Promise.resolve(), members: () => [] },
       peerTimeoutMs: 15_000,

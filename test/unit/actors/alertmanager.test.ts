@@ -69,7 +69,7 @@ function start(options = {}, deps = {}) {
       logger: loggerInto(rig.lines),
       events: null,
       peer: lonePeer,
-      notificationMetrics: new NotificationMetrics(metrics, true),
+      notificationMetrics: new NotificationMetrics(metrics, { receiverNames: true }),
       runtime: testRuntime(clock),
       silences: openSilences(clock),
       log: openNotifications(clock),

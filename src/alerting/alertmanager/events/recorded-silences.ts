@@ -8,7 +8,7 @@ export function recordedSilences(silences: Silences, events: EventRecorder): Sil
   return {
     get: (id) => silences.get(id),
     all: () => silences.all(),
-    matching: (labels, withExpired) => silences.matching(labels, withExpired),
+    matching: (labels, options) => silences.matching(labels, options),
     expire: (id) => silences.expire(id),
     count: () => silences.count(),
     onChange: (listener) => silences.onChange(listener),

@@ -89,7 +89,7 @@ const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [], r
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
   // Includes expired silences. The first route that sees the end of an incident expires its acknowledgement, but slower
   // routes and retries must still know that the alert was acknowledged.
-  const found = silences.matching(alert.identity.labels, true)
+  const found = silences.matching(alert.identity.labels, { withExpired: true })
   if (found.length === 0) return noSilences
 
   const ids: string[] = []

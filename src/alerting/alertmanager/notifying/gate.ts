@@ -89,7 +89,7 @@ export class Gate {
   }
 
   /** @param passed whether the receiver took it */
-  leave(passed: boolean): void {
+  leave({ passed }: Readonly<{ passed: boolean }>): void {
     assert(this.#inFlight > 0, 'a notification left a gate that it had not entered')
     this.#inFlight--
     if (passed) {

@@ -153,7 +153,7 @@ export class IntegrationNotifier {
     try {
       for (;;) {
         if (this.#hasRejoined(round)) {
-          if (admission === 'inside') gate.leave(false)
+          if (admission === 'inside') gate.leave({ passed: false })
           admission = 'outside'
           await this.#waitForHive(round)
           if (this.#ending.isLeaving) return 'failed'
@@ -216,7 +216,7 @@ export class IntegrationNotifier {
         if (outcome !== 'again') return outcome
       }
     } finally {
-      if (admission === 'inside') gate.leave(false)
+      if (admission === 'inside') gate.leave({ passed: false })
     }
   }
 
@@ -332,7 +332,7 @@ export class IntegrationNotifier {
     round.attempts++
     metrics.requested(receiver, name.groupName, (clock.monotonicMs() - startedMs) / 1000, result.kind === 'failed')
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)
-    gate.leave(result.kind === 'sent')
+    gate.leave({ passed: result.kind === 'sent' })
     return result
   }
 

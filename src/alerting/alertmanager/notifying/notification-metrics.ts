@@ -15,7 +15,7 @@ export class NotificationMetrics {
   readonly #suppressed
 
   /** @param receiverNames adds the label `receiver_name` (--enable-feature=receiver-name-in-metrics). */
-  constructor(metrics: MetricsRegistry, receiverNames: boolean) {
+  constructor(metrics: MetricsRegistry, { receiverNames }: Readonly<{ receiverNames: boolean }>) {
     this.#hasReceiverNames = receiverNames
     const labels = receiverNames ? ['integration', 'receiver_name'] : ['integration']
     this.#notifications = metrics.counter(

@@ -31,7 +31,9 @@ export function awaitedAlerts(
     origin !== undefined &&
     origin.seenAtMs < resumedMs &&
     (timeMute(route, intervals, origin.seenAtMs).by.length > 0 ||
-      silences.matching(identity.labels, true).some(({ endsAtMs }) => origin.seenAtMs < endsAtMs && endsAtMs <= atMs))
+      silences
+        .matching(identity.labels, { withExpired: true })
+        .some(({ endsAtMs }) => origin.seenAtMs < endsAtMs && endsAtMs <= atMs))
 
   const unnotified = notifiable.filter((alert) => !isResolved(alert, atMs) && !isNotified(alert))
   return unnotified.every(isAwaited) ? unnotified : []

@@ -31,7 +31,9 @@ export function effectiveRouting(
   const own = owner === null || owner === '' ? [] : [compileAlertMatcher(equals(label, owner))]
   const root = { ...route, matchers: own, keyPrefix: owner === null ? '' : savedPrefix }
   return {
-    tree: new Route(label !== '' && separatesGroups ? groupedByTenant(root, label, [], false) : root),
+    tree: new Route(
+      label !== '' && separatesGroups ? groupedByTenant(root, label, [], { isBelowTenant: false }) : root,
+    ),
     inhibitRules: inhibitRules.map((rule) => {
       const sourceMatchers = rule.sourceMatchers.concat(own)
       const targetMatchers = rule.targetMatchers.concat(own)
@@ -55,14 +57,14 @@ function groupedByTenant(
   route: RouteOptions,
   label: string,
   inherited: readonly string[] | 'all',
-  isBelowTenant: boolean,
+  { isBelowTenant }: Readonly<{ isBelowTenant: boolean }>,
 ): RouteOptions {
   const written = route.groupBy ?? inherited
   const hasOneTenant = isBelowTenant || namesTenant(route.matchers, label)
   return {
     ...route,
     groupBy: hasOneTenant || written === 'all' ? written : [...written, label],
-    routes: route.routes.map((child) => groupedByTenant(child, label, written, hasOneTenant)),
+    routes: route.routes.map((child) => groupedByTenant(child, label, written, { isBelowTenant: hasOneTenant })),
   }
 }
 

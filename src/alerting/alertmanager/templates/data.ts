@@ -93,7 +93,7 @@ const dataJson = {
 }
 
 const timeOf = (moment: Moment): TimeValue =>
-  new TimeValue(BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos), false, fixedZone(moment.offsetMinutes))
+  new TimeValue(BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos), fixedZone(moment.offsetMinutes))
 
 function alertData(alert: NotifiedAlert, endsAt: Moment): StructValue {
   const fields = new Map<string, unknown>([

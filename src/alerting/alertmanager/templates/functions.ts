@@ -72,7 +72,7 @@ export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<str
       ),
     ],
     ['tz', row(['string', 'time.Time'], ([name, time], { env }) => inZone(name as string, time as TimeValue, env))],
-    ['now', row([], (_, { env }) => new TimeValue(nanosOf(env.nowMs), false, env.localZone))],
+    ['now', row([], (_, { env }) => new TimeValue(nanosOf(env.nowMs), env.localZone))],
     [
       'since',
       row(['time.Time'], ([time], { env }) => new DurationValue(nanosOf(env.nowMs) - (time as TimeValue).nanos)),
@@ -123,7 +123,7 @@ const nanosOf = (ms: number): bigint => BigInt(Math.trunc(ms)) * 1_000_000n
 function inZone(name: string, time: TimeValue, env: NotificationEnv): TimeValue {
   const zone = name === 'Local' ? env.localZone : timeZone(name)
   if (zone === null) throw new FunctionError(`unknown time zone ${name}`)
-  return new TimeValue(time.nanos, false, zone)
+  return new TimeValue(time.nanos, zone)
 }
 
 /** Parses a time. Invalid text gives the zero time. */

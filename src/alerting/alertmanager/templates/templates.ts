@@ -63,7 +63,7 @@ export function openTemplates(
   const pages = remembered((text): Parsed => {
     const parsed = parse(text)
     if (parsed.kind === 'failed') return parsed
-    const escaped = escapeTemplate(parsed.template, false)
+    const escaped = escapeTemplate(parsed.template, { byName: false })
     if (escaped.kind === 'ok') return escaped
     return {
       kind: 'failed',

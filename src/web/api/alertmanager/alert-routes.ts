@@ -69,8 +69,8 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
     const alert = new JsonObject(one, 'alerts', `${i}.`)
     alert.need('labels')
     alerts.push({
-      labels: alert.pairs('labels', false),
-      annotations: alert.pairs('annotations', true),
+      labels: alert.pairs('labels', { keepEmpty: false }),
+      annotations: alert.pairs('annotations', { keepEmpty: true }),
       startsAt: alert.time('startsAt'),
       endsAt: alert.time('endsAt'),
       generatorUrl: alert.text('generatorURL'),

@@ -75,7 +75,7 @@ export class JsonObject {
     return value.toWellFormed()
   }
 
-  flag(name: string, otherwise: boolean): boolean {
+  flag(name: string, { otherwise }: Readonly<{ otherwise: boolean }>): boolean {
     const value = this.#get(name) ?? otherwise
     if (typeof value !== 'boolean') throw wrongJson(this.#what, this.#path + name, 'true or false')
     return value
@@ -100,7 +100,7 @@ export class JsonObject {
   }
 
   /** Reads a map from names to texts, sorted by name. A null is an empty text, as in Go. */
-  pairs(name: string, keepEmpty: boolean): Labels {
+  pairs(name: string, { keepEmpty }: Readonly<{ keepEmpty: boolean }>): Labels {
     const value = this.#get(name) ?? {}
     if (typeof value !== 'object' || Array.isArray(value)) throw wrongJson(this.#what, this.#path + name, 'an object')
     const entries = Object.entries(value as Members).map(([key, one]) => [key, one ?? ''] as const)

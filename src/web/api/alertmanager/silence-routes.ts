@@ -91,8 +91,8 @@ function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend)
   const matchers = silence.list('matchers').map((one, i): Matcher => {
     const matcher = new JsonObject(one, 'silence', `matchers.${i}.`)
     matcher.need('isRegex', 'name', 'value')
-    const isEqual = matcher.flag('isEqual', true)
-    const isRegex = matcher.flag('isRegex', false)
+    const isEqual = matcher.flag('isEqual', { otherwise: true })
+    const isRegex = matcher.flag('isRegex', { otherwise: false })
     const kind: MatchKind = isEqual ? (isRegex ? '=~' : '=') : isRegex ? '!~' : '!='
     const name = matcher.text('name')
     if (!isLabelName(name, matcherMode)) refuse(`invalid label matcher ${i}: invalid label name ${quote(name)}`)
@@ -112,7 +112,7 @@ function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend)
     endsAtMs: endsAt.ms,
     createdBy: silence.text('createdBy'),
     comment: silence.text('comment'),
-    annotations: labelsToObject(silence.pairs('annotations', true)),
+    annotations: labelsToObject(silence.pairs('annotations', { keepEmpty: true })),
   }
 }
 

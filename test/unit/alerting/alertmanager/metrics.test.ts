@@ -16,7 +16,7 @@ it.each([
   [true, 'email team'],
 ])('counts notifications, with names of receivers: %s', async (hasNames, labels) => {
   const registry = new MetricsRegistry()
-  const metrics = new NotificationMetrics(registry, hasNames)
+  const metrics = new NotificationMetrics(registry, { receiverNames: hasNames })
   const email = { integration: 'email' }
   const keys = [
     `notifications_total ${labels}`,

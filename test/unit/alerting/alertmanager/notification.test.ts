@@ -18,7 +18,7 @@ it('counters that name receivers begin as zeros, so that a first failure is a ri
     send: () => Promise.reject(new Error()),
     close: async () => {},
   }
-  new NotificationMetrics(registry, true).configured(new Map([['team-a', [receiver]]]))
+  new NotificationMetrics(registry, { receiverNames: true }).configured(new Map([['team-a', [receiver]]]))
   const failed = (await registry.gather()).find(({ name }) => name === 'alertmanager_notifications_failed_total')!
   expect(failed.samples).toHaveLength(failureReasons.length)
   expect(failed.samples[0]).toEqual({

@@ -104,7 +104,9 @@ it.each([
   stop()
   await set()
   expect(heard).toEqual([[from, 3, 0].map(at), [begins, 0.5, 0.5].map(at)])
-  expect([false, true].map((withExpired) => store.matching(['alertname', 'Down'], withExpired).length)).toEqual([1, 2])
+  expect([false, true].map((withExpired) => store.matching(['alertname', 'Down'], { withExpired }).length)).toEqual([
+    1, 2,
+  ])
 })
 
 it.each([

@@ -35,7 +35,7 @@ it.each([
     isNotified: (one) => one.isNotified,
   }
   const muting = {
-    silences: { matching: (_, withExpired) => (withExpired ? [{ endsAtMs }] : []) },
+    silences: { matching: (_, options) => (options?.withExpired ? [{ endsAtMs }] : []) },
     intervals: { holding: (names, atMs) => (atMs === 10 ? names : []) },
   }
   expect(awaitedAlerts({ notifiable: [alert, ...others], atMs: 30 }, group, muting)).toEqual(waits ? [alert] : [])
