@@ -107,7 +107,9 @@ function subjectsOf(
   const rules = async (form: Form) => {
     const all = options.agent ? [] : await backend.rules.groups()
     return {
-      groups: all.filter((one) => selects(form, 'group', one.name)).map((one) => groupData(one, one.rules, false)),
+      groups: all
+        .filter((one) => selects(form, 'group', one.name))
+        .map((one) => groupData(one, one.rules, { excludeAlerts: false })),
     }
   }
 

@@ -87,7 +87,7 @@ export class RequestPool {
     if (this.#clock === undefined || isTooLarge || this.#waitingBytes + heldBytes > this.bytesMax * waitingShares.all)
       throw busyError(this)
 
-    const end = (isTaken: boolean): void => {
+    const end = ({ isTaken }: Readonly<{ isTaken: boolean }>): void => {
       if (!this.#waiting.delete(retry)) return
       timer.cancel()
       this.#waitingBytes -= heldBytes
@@ -97,16 +97,16 @@ export class RequestPool {
       onEnd(isTaken)
     }
     const retry = (): void => {
-      if (this.take(0, heldBytes + bytes, smallParsingShare)) end(true)
+      if (this.take(0, heldBytes + bytes, smallParsingShare)) end({ isTaken: true })
     }
 
     // During the wait, the held bytes count as waiting instead of reserved, which may make room for other requests
-    const timer = this.#clock.after(waitMsMax, () => end(false))
+    const timer = this.#clock.after(waitMsMax, () => end({ isTaken: false }))
     this.reservedBytes -= heldBytes
     this.#waitingBytes += heldBytes
     this.#waiting.add(retry)
     this.#wake()
-    return () => end(false)
+    return () => end({ isTaken: false })
   }
 
   #wake(): void {

@@ -43,7 +43,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
         id: 'delete-series',
         summary: 'Deletes samples',
         parameters: [
-          matchParameter('Of series that fit one of these selectors.', true),
+          matchParameter('Of series that fit one of these selectors.', { required: true }),
           timeParameter('start', 'Default: the beginning.'),
           timeParameter('end', 'Default: the end.'),
         ],

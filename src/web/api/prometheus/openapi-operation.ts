@@ -42,7 +42,7 @@ export const parameter = (
   description: string,
   schema: Schema,
   example: unknown,
-  required = false,
+  { required = false } = {},
 ): Parameter => ({
   name,
   description,
@@ -50,10 +50,10 @@ export const parameter = (
   example,
   required,
 })
-export const timeParameter = (name: string, description: string, required = false): Parameter =>
-  parameter(name, description, ref('Timestamp'), instant, required)
-export const matchParameter = (description: string, required = false): Parameter =>
-  parameter('match[]', description, listOf(text), ['up{job="node"}'], required)
+export const timeParameter = (name: string, description: string, { required = false } = {}): Parameter =>
+  parameter(name, description, ref('Timestamp'), instant, { required })
+export const matchParameter = (description: string, { required = false } = {}): Parameter =>
+  parameter('match[]', description, listOf(text), ['up{job="node"}'], { required })
 export const limitParameter = (what: string): Parameter =>
   parameter('limit', `Most ${what} in the response; 0: all.`, integer, 100)
 

@@ -25,7 +25,7 @@ const pair = (...forms: readonly Schema[]): Schema => ({
 })
 
 /** An object. Fields whose name ends with `?` are optional. With `open`, further fields are allowed. */
-export function record(fields: Readonly<Record<string, Schema>>, open = false): Schema {
+export function record(fields: Readonly<Record<string, Schema>>, { open = false } = {}): Schema {
   const entries = Object.entries(fields)
   const required = entries.map(([name]) => name).filter((name) => !name.endsWith('?'))
   return {
@@ -264,7 +264,7 @@ export const parts: Readonly<Record<string, Schema>> = {
   BlockDesc: record({ ulid: text, minTime: milliseconds, maxTime: milliseconds }),
   BlockStats: record(
     fields(integer, 'numSamples? numSeries? numChunks? numTombstones? numFloatSamples? numHistogramSamples?'),
-    true,
+    { open: true },
   ),
   BlockMetaCompaction: record(
     {
@@ -275,7 +275,7 @@ export const parts: Readonly<Record<string, Schema>> = {
       'deletable?': flag,
       'hints?': listOf(text),
     },
-    true,
+    { open: true },
   ),
   BlockMeta: described(
     record(
@@ -287,7 +287,7 @@ export const parts: Readonly<Record<string, Schema>> = {
         compaction: ref('BlockMetaCompaction'),
         version: integer,
       },
-      true,
+      { open: true },
     ),
     'The block’s meta.json as it is on disk.',
   ),

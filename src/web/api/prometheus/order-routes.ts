@@ -52,7 +52,8 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
     throw new PromhiveError('NOT_FOUND', `no target of ${owner}${scrapeUrl === '' ? '' : ` has the URL ${scrapeUrl}`}`)
   }
   const groupsData = (found: readonly RuleGroupStatus[], { name, file }: RuleGroupAddress): RulesData => {
-    if (found.length > 0) return { groups: found.map((group) => groupData(group, group.rules, false)) }
+    if (found.length > 0)
+      return { groups: found.map((group) => groupData(group, group.rules, { excludeAlerts: false })) }
     throw new PromhiveError(
       'NOT_FOUND',
       `there is no rule group ${quote(name)}${file === '' ? '' : ` in a file ${file}`}`,

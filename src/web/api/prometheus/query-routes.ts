@@ -162,7 +162,7 @@ export type SeriesExemplars = Readonly<{
 export type Found<T> = Readonly<{ values: readonly T[]; warnings: readonly string[]; infos?: readonly string[] }>
 
 const queryParameter = (what: string): Parameter =>
-  parameter('query', what, text, 'sum by (job) (rate(http_requests_total[5m]))', true)
+  parameter('query', what, text, 'sum by (job) (rate(http_requests_total[5m]))', { required: true })
 
 const optionParameters: readonly Parameter[] = [
   parameter('timeout', 'Timeout, in addition to --query.timeout.', ref('Duration'), '30s'),
@@ -198,9 +198,9 @@ const instantParameters: readonly Parameter[] = [
 
 const rangeParameters: readonly Parameter[] = [
   limitParameter('series'),
-  timeParameter('start', 'First step.', true),
-  timeParameter('end', 'The last possible step.', true),
-  parameter('step', 'From one step to the next.', ref('Duration'), '15s', true),
+  timeParameter('start', 'First step.', { required: true }),
+  timeParameter('end', 'The last possible step.', { required: true }),
+  parameter('step', 'From one step to the next.', ref('Duration'), '15s', { required: true }),
   queryParameter('The expression: a scalar or an instant vector.'),
   ...optionParameters,
 ]

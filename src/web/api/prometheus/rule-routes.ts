@@ -110,7 +110,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
             nextToken = groupToken(group.file, group.name)
             break
           }
-          groups.push(groupData(group, list, excludeAlerts))
+          groups.push(groupData(group, list, { excludeAlerts }))
         }
         if (!hasReachedPage)
           throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
@@ -171,7 +171,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
 export function groupData(
   group: RuleGroupStatus,
   rules: readonly RuleStatus[],
-  excludeAlerts: boolean,
+  { excludeAlerts }: Readonly<{ excludeAlerts: boolean }>,
 ): RulesData['groups'][number] {
   return {
     name: group.name,

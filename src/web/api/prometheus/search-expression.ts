@@ -50,12 +50,12 @@ class SearchParser {
   }
 
   parse(): SearchExpression {
-    const expression = this.#either(false)
+    const expression = this.#either({ isNegated: false })
     if (this.#token.kind !== 'end') throw this.#problem(`unexpected ${described(this.#token)}`)
     return expression
   }
 
-  #either(isNegated: boolean): SearchExpression {
+  #either({ isNegated }: Readonly<{ isNegated: boolean }>): SearchExpression {
     let left = this.#both(isNegated)
     while (this.#token.kind === 'OR') {
       this.#token = this.#next()
@@ -81,7 +81,7 @@ class SearchParser {
       return { kind, text, isNegated }
     }
     if (kind !== '(') throw this.#problem(`expected term or (, got ${described(this.#token)}`)
-    const inner = this.#nested(() => this.#either(isNegated))
+    const inner = this.#nested(() => this.#either({ isNegated }))
     // the token has changed in the meantime
     const after: Token = this.#token
     if (after.kind !== ')') throw this.#problem(`expected ), got ${described(after)}`)

@@ -135,7 +135,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         id: 'search-label-values',
         summary: 'Values of a label that fit some words',
         description: searching,
-        parameters: [parameter('label', 'The label.', text, 'job', true), ...searchParameters],
+        parameters: [parameter('label', 'The label.', text, 'job', { required: true }), ...searchParameters],
         response: { kind: 'lines', description: lines },
       },
       compress: false,

@@ -144,7 +144,9 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
         summary: 'Values of a label',
         parameters: [
           {
-            ...parameter('name', 'The label; names outside the legacy alphabet in the form U__…', text, 'job', true),
+            ...parameter('name', 'The label; names outside the legacy alphabet in the form U__…', text, 'job', {
+              required: true,
+            }),
             in: 'path',
           },
           ...rangeParameters,
@@ -180,7 +182,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
       summary: 'Label sets of series',
       parameters: [
         ...rangeParameters,
-        matchParameter('The series: those that fit one of these selectors.', true),
+        matchParameter('The series: those that fit one of these selectors.', { required: true }),
         limitParameter('series'),
       ],
       response: json('SeriesOutputBody', listOf(ref('Labels'))),
@@ -189,7 +191,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
     handler: async ({ form, cancellation }) => {
       form.demand()
       if (form.all('match[]').length === 0) throw badRequest('no match[] parameter provided')
-      const { query, warnings } = seriesQuery(edge, form, true)
+      const { query, warnings } = seriesQuery(edge, form, { nameMatch: true })
       return listResponse(backend.series, { ...query, kind: 'series', name: '' }, warnings, cancellation)
     },
   }
@@ -214,7 +216,7 @@ export function matcherSets(language: QueryLanguage, texts: readonly string[]): 
 function seriesQuery(
   { backend, options, clock }: Edge,
   form: Form,
-  nameMatch = false,
+  { nameMatch = false } = {},
 ): Readonly<{ query: SeriesQuery; warnings: readonly string[] }> {
   const limit = limitOf(form)
   const given = { startMs: timeOr(form, 'start', minTimeMs), endMs: timeOr(form, 'end', maxTimeMs) }

@@ -131,7 +131,7 @@ function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
         tag: 'targets',
         id: 'get-scrape-pool-config',
         summary: 'The configuration of a scrape pool',
-        parameters: [parameter('scrapePool', 'The pool.', text, 'node', true)],
+        parameters: [parameter('scrapePool', 'The pool.', text, 'node', { required: true })],
         response: json('ScrapePoolConfigOutputBody', ref('ScrapePoolConfigData')),
       },
       handler: async ({ form }) => {
@@ -277,8 +277,10 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
         id: 'get-targets-relabel-steps',
         summary: 'What each relabelling rule of a pool makes of some labels',
         parameters: [
-          parameter('scrapePool', 'The pool.', text, 'node', true),
-          parameter('labels', 'Discovered labels, as a JSON object.', text, '{"__address__":"localhost:9100"}', true),
+          parameter('scrapePool', 'The pool.', text, 'node', { required: true }),
+          parameter('labels', 'Discovered labels, as a JSON object.', text, '{"__address__":"localhost:9100"}', {
+            required: true,
+          }),
         ],
         response: json('TargetRelabelStepsOutputBody', ref('RelabelStepsResponse')),
       },
