@@ -71,7 +71,9 @@ export function* leavesSteps(
   let isSurveyed = false
   for (const index of plan.stages.flat()) {
     const leaf = evaluation.leaf(index)
-    let result: LeafResult = yield* leafSteps(isSurveyed ? withoutStop(leaf) : leaf, source, budget, true)
+    let result: LeafResult = yield* leafSteps(isSurveyed ? withoutStop(leaf) : leaf, source, budget, {
+      isOnlySource: true,
+    })
 
     // The leaf has stopped early, because its series are short-lived and would leave most cells empty. A survey reads
     // some series of each leaf, to decide whether to divide the query's time into slices. If not, the leaf runs again,
@@ -84,11 +86,11 @@ export function* leavesSteps(
       if (slices > 1) return slices
 
       isSurveyed = true
-      result = yield* leafSteps(withoutStop(leaf), source, budget, true)
+      result = yield* leafSteps(withoutStop(leaf), source, budget, { isOnlySource: true })
     }
 
     evaluation.provide(index, [result])
-    evaluation.settleMemory(true)
+    evaluation.settleMemory({ isReserved: true })
   }
   return null
 }

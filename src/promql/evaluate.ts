@@ -177,7 +177,7 @@ export class Evaluation {
    * Measures the values that are still needed, and corrects the query's memory reservation to their size.
    * @param isReserved whether the reservation already includes the newest value, so that measuring may be put off.
    */
-  settleMemory(isReserved = false): void {
+  settleMemory({ isReserved = false } = {}): void {
     const values = isReserved ? this.#leafResults.size + this.#evaluated.size : 0
     this.#budget.settle(() => {
       const live = new LiveMemory()
@@ -248,7 +248,9 @@ export class Evaluation {
     }
     const { value } = evaluated
     // Floats are reserved before they are allocated. Histograms are not, so they must be measured at once.
-    this.settleMemory(value.kind === 'scalar' || (value.kind === 'vector' && value.vector.histograms === null))
+    this.settleMemory({
+      isReserved: value.kind === 'scalar' || (value.kind === 'vector' && value.vector.histograms === null),
+    })
     if (this.#budget.takePause()) yield
     return value
   }

@@ -335,7 +335,7 @@ export function countValues(
       const base = nextRow(out, budget)
       out.presence.fill(absent, base, base + steps)
       rows.set(key, out.length)
-      pushRow(out, labels, null, false)
+      pushRow(out, labels, null)
     }
     return rows.get(key)!
   }

@@ -24,16 +24,16 @@ type ScalarRowOperation = (
   to: number,
 ) => HistogramRow | null
 
-/** An operator between a vector and a scalar with a value for each step. @param swapped the scalar is on the left. */
+/** An operator between a vector and a scalar with a value for each step. */
 export function scalarVectorOperation(
   vector: Vector,
   scalar: Float64Array,
-  swapped: boolean,
+  scalarSide: 'left' | 'right',
   context: BinaryContext,
 ): Vector {
   const { op, returnBool, budget, delayed } = context
   const { steps } = vector
-  const operate = scalarRowOperation(scalar, swapped, context)
+  const operate = scalarRowOperation(scalar, scalarSide === 'left', context)
   const dropsNames = changesMetric(op) || returnBool
   const out = startVector(steps, vector.length, budget)
   out.namesPending = vector.namesPending || (dropsNames && !delayed)

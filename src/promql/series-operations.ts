@@ -60,7 +60,7 @@ export function applyOperation(
       return binary(operands[0]!, operands[1]!, operation.matching, { ...operation, ...context })
     case 'call': {
       const vector = call(operation, operands[0] as Vector, operands.slice(1) as Float64Array[], context)
-      return withDistinctSeries(vector, context.budget, operation.func === 'distinct')
+      return withDistinctSeries(vector, context.budget, { isStrict: operation.func === 'distinct' })
     }
   }
 }
@@ -69,7 +69,7 @@ export function applyOperation(
  * After an operation that removed names, series must still be distinct at each step. Series with the same labels that
  * never have samples at the same step become one, or are an error too if `isStrict` is set.
  */
-export function withDistinctSeries(vector: Vector, budget: Budget, isStrict = false): Vector {
+export function withDistinctSeries(vector: Vector, budget: Budget, { isStrict = false } = {}): Vector {
   if (!vector.namesPending || vector.distinctWithoutNames) return vector
   settleNames(vector)
   if (!isStrict && vector.steps !== 1) return mergeDuplicates(vector, budget)
@@ -94,9 +94,9 @@ function negate(input: Vector, { delayed, budget }: OperationContext): Vector {
 function binary(left: Operand, right: Operand, matching: VectorMatching | null, context: BinaryContext): Vector {
   const { op, budget } = context
   if (left instanceof Float64Array)
-    return withDistinctSeries(scalarVectorOperation(right as Vector, left, true, context), budget)
+    return withDistinctSeries(scalarVectorOperation(right as Vector, left, 'left', context), budget)
   if (right instanceof Float64Array)
-    return withDistinctSeries(scalarVectorOperation(left, right, false, context), budget)
+    return withDistinctSeries(scalarVectorOperation(left, right, 'right', context), budget)
   return (isSetOperator(op) ? setOperation : vectorOperation)(left, right, matching!, context)
 }
 

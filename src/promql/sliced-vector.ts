@@ -78,6 +78,6 @@ export function moveToSlices(
     vector.values.set(from.values.subarray(first, end), base)
     vector.presence.set(from.presence.subarray(first, end), base)
     from.presence.fill(0, first, end)
-    pushRow(vector, labels, histograms?.slice(first, end) ?? null, false)
+    pushRow(vector, labels, histograms?.slice(first, end) ?? null)
   }
 }

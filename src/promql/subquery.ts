@@ -80,7 +80,9 @@ export function subqueryCall(
 
   // Series that become equal without their names are an error even if they are in different slices
   if (slicedSeries.length > 1)
-    withDistinctSeries({ ...slices[0]!.vector, labels: slicedSeries, length: slicedSeries.length }, budget, true)
+    withDistinctSeries({ ...slices[0]!.vector, labels: slicedSeries, length: slicedSeries.length }, budget, {
+      isStrict: true,
+    })
   return { slices, samples: runner.samples }
 }
 

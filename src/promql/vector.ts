@@ -109,7 +109,7 @@ export function pushRow(
   vector: Vector,
   labels: Labels,
   histograms: HistogramRow | null,
-  dropName: boolean,
+  dropName = false,
   createdUs: number | null = null,
 ): void {
   const row = vector.length++

@@ -7,11 +7,15 @@ import { bucketBound, exponentialBound, isExponentialSchema } from './histogram-
 import {
   noBuckets,
   noSpans,
+  polarities,
   reduceSide,
+  sideCounts,
   sideOf,
+  sideSpans,
   spansAlike,
   spansMatch,
   spansOf,
+  type Polarity,
   type Side,
 } from './histogram-buckets.ts'
 import { Compensated } from './compensated.ts'
@@ -113,17 +117,24 @@ function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> 
     if (boundsMatch(a.customBounds, b.customBounds)) {
       setSide(
         out,
-        true,
-        mergeSides(a.positiveSpans, a.positiveBuckets, sideOf(a, true), b.positiveSpans, sideOf(b, true), sign),
+        'positive',
+        mergeSides(
+          a.positiveSpans,
+          a.positiveBuckets,
+          sideOf(a, 'positive'),
+          b.positiveSpans,
+          sideOf(b, 'positive'),
+          sign,
+        ),
       )
       return { result: out, resetCollision, boundsReconciled: false }
     }
     const bounds = commonBounds(a.customBounds, b.customBounds)
     const values = new Float64Array(bounds.length + 1)
     const rest = new Float64Array(bounds.length + 1)
-    mapToBounds(sideOf(a, true), null, a.customBounds, bounds, values, rest, 1)
-    mapToBounds(sideOf(b, true), null, b.customBounds, bounds, values, rest, sign)
-    setSide(out, true, populated(values, rest).values)
+    mapToBounds(sideOf(a, 'positive'), null, a.customBounds, bounds, values, rest, 1)
+    mapToBounds(sideOf(b, 'positive'), null, b.customBounds, bounds, values, rest, sign)
+    setSide(out, 'positive', populated(values, rest).values)
     out.customBounds = bounds.length === 0 ? null : bounds
     return { result: out, resetCollision, boundsReconciled: true }
   }
@@ -132,20 +143,20 @@ function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> 
   out.zeroCount = zero.value.zeroCount + sign * zero.otherZeroCount
   const schema = Math.min(a.schema, b.schema)
   out.schema = schema
-  for (const positive of sides) {
-    const own = reduceSide(sideOf(zero.value, positive), a.schema, schema)
-    const other = reduceSide(sideOf(b, positive), b.schema, schema)
-    const spans = positive ? zero.value.positiveSpans : zero.value.negativeSpans
-    const counts = positive ? zero.value.positiveBuckets : zero.value.negativeBuckets
+  for (const polarity of polarities) {
+    const own = reduceSide(sideOf(zero.value, polarity), a.schema, schema)
+    const other = reduceSide(sideOf(b, polarity), b.schema, schema)
+    const spans = sideSpans(zero.value, polarity)
+    const counts = sideCounts(zero.value, polarity)
     const unchanged = a.schema === schema && b.schema === schema
     setSide(
       out,
-      positive,
+      polarity,
       mergeSides(
         unchanged ? spans : null,
         counts,
         own,
-        unchanged ? (positive ? b.positiveSpans : b.negativeSpans) : null,
+        unchanged ? sideSpans(b, polarity) : null,
         dropWithinZero(other, schema, out.zeroThreshold),
         sign,
       ),
@@ -154,12 +165,10 @@ function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> 
   return { result: out, resetCollision, boundsReconciled: false }
 }
 
-export const sides = [true, false] as const
-
 type SpannedSide = Readonly<{ spans: readonly Span[]; counts: Float64Array }>
 
-export function setSide(out: MutableHistogram, positive: boolean, side: SpannedSide): void {
-  if (positive) {
+export function setSide(out: MutableHistogram, polarity: Polarity, side: SpannedSide): void {
+  if (polarity === 'positive') {
     out.positiveSpans = side.spans
     out.positiveBuckets = side.counts
   } else {
@@ -295,10 +304,9 @@ export function zeroCountFor(
   for (;;) {
     kahan.set(histogram.zeroCount, restBefore)
     let widened = false
-    for (const positive of sides) {
-      const side = sideOf(histogram, positive)
-      const sideRest =
-        compensation === null ? null : positive ? compensation.positiveBuckets : compensation.negativeBuckets
+    for (const polarity of polarities) {
+      const side = sideOf(histogram, polarity)
+      const sideRest = compensation === null ? null : sideCounts(compensation, polarity)
       for (let i = 0; i < side.indexes.length; i++) {
         if (bucketBound(side.indexes[i]! - 1, schema, null) >= threshold) break
         kahan.add(side.counts[i]!)
@@ -307,7 +315,7 @@ export function zeroCountFor(
         if (outer > threshold) {
           if (side.counts[i] !== 0) {
             threshold = outer
-            widened = !positive // the positive side has to be counted again for the larger threshold
+            widened = polarity === 'negative' // the positive side has to be counted again for the larger threshold
           }
           break
         }
@@ -358,10 +366,9 @@ function withoutZeroBuckets(
 ): { value: Histogram; compensation: Histogram | null } {
   const out: MutableHistogram = { ...value }
   const rest: MutableHistogram | null = compensation === null ? null : { ...compensation }
-  for (const positive of sides) {
-    const side = sideOf(value, positive)
-    const sideRest =
-      compensation === null ? null : positive ? compensation.positiveBuckets : compensation.negativeBuckets
+  for (const polarity of polarities) {
+    const side = sideOf(value, polarity)
+    const sideRest = compensation === null ? null : sideCounts(compensation, polarity)
     const indexes = new Int32Array(side.indexes.length)
     const counts = new Float64Array(side.indexes.length)
     const rests = new Float64Array(side.indexes.length)
@@ -375,8 +382,8 @@ function withoutZeroBuckets(
       counts[n++] = side.counts[i]!
     }
     const spans = spansOf(indexes, n)
-    setSide(out, positive, { spans, counts: counts.slice(0, n) })
-    if (rest !== null) setSide(rest, positive, { spans, counts: rests.slice(0, n) })
+    setSide(out, polarity, { spans, counts: counts.slice(0, n) })
+    if (rest !== null) setSide(rest, polarity, { spans, counts: rests.slice(0, n) })
   }
   return { value: out, compensation: rest }
 }
@@ -391,9 +398,9 @@ export function copyToSchema(histogram: Histogram, schema: number): Histogram {
     counterReset: counterReset.unknown,
     customBounds: null,
   }
-  for (const positive of sides) {
-    const side = reduceSide(sideOf(histogram, positive), histogram.schema, schema)
-    setSide(out, positive, { spans: spansOf(side.indexes, side.indexes.length), counts: side.counts.slice() })
+  for (const polarity of polarities) {
+    const side = reduceSide(sideOf(histogram, polarity), histogram.schema, schema)
+    setSide(out, polarity, { spans: spansOf(side.indexes, side.indexes.length), counts: side.counts.slice() })
   }
   return out
 }
@@ -407,8 +414,8 @@ export function compact(histogram: Histogram, emptyMax = 0): Histogram {
   const negative = compactSide(histogram.negativeSpans, histogram.negativeBuckets, emptyMax)
   if (positive === null && negative === null) return histogram
   const out: MutableHistogram = { ...histogram }
-  if (positive !== null) setSide(out, true, positive)
-  if (negative !== null) setSide(out, false, negative)
+  if (positive !== null) setSide(out, 'positive', positive)
+  if (negative !== null) setSide(out, 'negative', negative)
   return out
 }
 

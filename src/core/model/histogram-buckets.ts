@@ -72,9 +72,20 @@ export function bucketCount(spans: readonly Span[]): number {
 /** Indexes and counts of the positive or negative buckets. */
 export type Side = Readonly<{ indexes: Int32Array; counts: Float64Array }>
 
-export function sideOf(histogram: Histogram, positive: boolean): Side {
-  const counts = positive ? histogram.positiveBuckets : histogram.negativeBuckets
-  return { indexes: bucketIndexes(positive ? histogram.positiveSpans : histogram.negativeSpans, counts.length), counts }
+export type Polarity = 'positive' | 'negative'
+export const polarities: readonly Polarity[] = ['positive', 'negative']
+
+export function sideSpans(histogram: Histogram, polarity: Polarity): readonly Span[] {
+  return polarity === 'positive' ? histogram.positiveSpans : histogram.negativeSpans
+}
+
+export function sideCounts(histogram: Histogram, polarity: Polarity): Float64Array {
+  return polarity === 'positive' ? histogram.positiveBuckets : histogram.negativeBuckets
+}
+
+export function sideOf(histogram: Histogram, polarity: Polarity): Side {
+  const counts = sideCounts(histogram, polarity)
+  return { indexes: bucketIndexes(sideSpans(histogram, polarity), counts.length), counts }
 }
 
 /** Converts the counts to a lower resolution by adding neighbouring buckets. */
@@ -120,8 +131,8 @@ export class BucketList {
    */
   fill(histogram: Histogram): void {
     const { schema, zeroThreshold, customBounds } = histogram
-    const negative = sideOf(histogram, false)
-    const positive = sideOf(histogram, true)
+    const negative = sideOf(histogram, 'negative')
+    const positive = sideOf(histogram, 'positive')
     this.#reserve(negative.indexes.length + positive.indexes.length + 1)
     let n = 0
     const custom = schema === customBucketsSchema

@@ -30,8 +30,8 @@ function checkExponential(histogram: Histogram): string | null {
   if (!isExponentialSchema(histogram.schema))
     return `histogram has an invalid schema, which must be between -4 and 8 for exponential buckets, or -53 for custom buckets, got schema ${histogram.schema}`
   const spans =
-    prefixed('positive side: ', checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, true)) ??
-    prefixed('negative side: ', checkSpans(histogram.negativeSpans, histogram.negativeBuckets.length, true)) ??
+    prefixed('positive side: ', checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, 'signed')) ??
+    prefixed('negative side: ', checkSpans(histogram.negativeSpans, histogram.negativeBuckets.length, 'signed')) ??
     prefixed('negative side: ', negativeBucket(histogram.negativeBuckets))
   if (spans !== null) return spans
   if (histogram.zeroCount < 0)
@@ -50,7 +50,7 @@ function checkCustom(histogram: Histogram): string | null {
     return 'custom buckets: last +Inf bound must not be explicitly defined: histogram custom bounds must be finite'
   const spans = prefixed(
     'custom buckets: ',
-    checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, false),
+    checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, 'unsigned'),
   )
   if (spans !== null) return spans
   let covered = 0
@@ -67,11 +67,11 @@ function prefixed(prefix: string, problem: string | null): string | null {
   return problem === null ? null : prefix + problem
 }
 
-function checkSpans(spans: readonly Span[], bucketCount: number, firstMayBeNegative: boolean): string | null {
+function checkSpans(spans: readonly Span[], bucketCount: number, firstOffset: 'signed' | 'unsigned'): string | null {
   let needed = 0
   for (let i = 0; i < spans.length; i++) {
     const { offset, length } = spans[i]!
-    if (offset < 0 && !(i === 0 && firstMayBeNegative))
+    if (offset < 0 && !(i === 0 && firstOffset === 'signed'))
       return `span number ${i + 1} with offset ${offset}: histogram has a span whose offset is negative`
     needed += length
   }

@@ -1,10 +1,8 @@
 // Detects counter resets between native histograms. Source: prometheus FloatHistogram.DetectReset.
 import { counterReset, type Histogram } from './histogram.ts'
 import { boundsMatch, commonBounds, dropWithinZero, usesCustomBuckets, zeroCountFor } from './histogram-arithmetic.ts'
-import { noBuckets, reduceSide, sideOf, spansAlike } from './histogram-buckets.ts'
+import { noBuckets, polarities, reduceSide, sideCounts, sideOf, sideSpans, spansAlike } from './histogram-buckets.ts'
 import type { SampleColumns } from './samples.ts'
-
-const sides = [true, false] as const
 
 /**
  * Whether the counter was reset between `previous` and `current`. If the hint does not tell, this is the case if a
@@ -26,11 +24,11 @@ export function detectReset(current: Histogram, previous: Histogram): boolean {
     const wider = zeroCountFor(previous, null, current.zeroThreshold)
     if (wider.threshold !== current.zeroThreshold || current.zeroCount < wider.count) return true
   }
-  for (const positive of sides) {
-    const now = positive ? current.positiveBuckets : current.negativeBuckets
-    const before = positive ? previous.positiveBuckets : previous.negativeBuckets
-    const nowSpans = positive ? current.positiveSpans : current.negativeSpans
-    const beforeSpans = positive ? previous.positiveSpans : previous.negativeSpans
+  for (const polarity of polarities) {
+    const now = sideCounts(current, polarity)
+    const before = sideCounts(previous, polarity)
+    const nowSpans = sideSpans(current, polarity)
+    const beforeSpans = sideSpans(previous, polarity)
     if (
       current.schema === previous.schema &&
       current.zeroThreshold === previous.zeroThreshold &&
@@ -40,9 +38,9 @@ export function detectReset(current: Histogram, previous: Histogram): boolean {
       for (let i = 0; i < now.length; i++) if (now[i]! < before[i]!) return true
       continue
     }
-    const a = dropWithinZero(sideOf(current, positive), current.schema, current.zeroThreshold)
+    const a = dropWithinZero(sideOf(current, polarity), current.schema, current.zeroThreshold)
     const b = dropWithinZero(
-      reduceSide(sideOf(previous, positive), previous.schema, current.schema),
+      reduceSide(sideOf(previous, polarity), previous.schema, current.schema),
       current.schema,
       current.zeroThreshold,
     )
@@ -66,7 +64,7 @@ function fellOnCommonBounds(current: Histogram, previous: Histogram): boolean {
 }
 
 function plainSums(histogram: Histogram, bounds: Float64Array): Float64Array {
-  const side = sideOf(histogram, true)
+  const side = sideOf(histogram, 'positive')
   const own = histogram.customBounds ?? noBuckets
   const out = new Float64Array(bounds.length + 1)
   let at = 0

@@ -14,12 +14,20 @@ import {
   populated,
   reconcileZero,
   setSide,
-  sides,
   usesCustomBuckets,
   type Combined,
   type MutableHistogram,
 } from './histogram-arithmetic.ts'
-import { reduceSide, sideOf, spansOf, type Side } from './histogram-buckets.ts'
+import {
+  polarities,
+  reduceSide,
+  sideCounts,
+  sideOf,
+  sideSpans,
+  spansOf,
+  type Polarity,
+  type Side,
+} from './histogram-buckets.ts'
 
 /** A sum of histograms, and the compensation for rounding. Both have the same buckets. */
 export type HistogramSum = Readonly<{ value: Histogram; compensation: Histogram }>
@@ -74,37 +82,37 @@ export function addToSum(sum: HistogramSum, other: Histogram): Combined<Histogra
       const bounds = commonBounds(a.customBounds, other.customBounds)
       const values = new Float64Array(bounds.length + 1)
       const rest = new Float64Array(bounds.length + 1)
-      mapToBounds(sideOf(a, true), sum.compensation.positiveBuckets, a.customBounds, bounds, values, rest, 1)
-      mapToBounds(sideOf(other, true), null, other.customBounds, bounds, values, rest, 1)
+      mapToBounds(sideOf(a, 'positive'), sum.compensation.positiveBuckets, a.customBounds, bounds, values, rest, 1)
+      mapToBounds(sideOf(other, 'positive'), null, other.customBounds, bounds, values, rest, 1)
       const both = populated(values, rest)
       value.customBounds = compensation.customBounds = bounds.length === 0 ? null : bounds
-      setSide(value, true, both.values)
-      setSide(compensation, true, both.rest)
+      setSide(value, 'positive', both.values)
+      setSide(compensation, 'positive', both.rest)
       return { result: { value, compensation }, resetCollision, boundsReconciled: true }
     }
     addSideToSum(
       value,
       compensation,
-      sideOf(value, true),
+      sideOf(value, 'positive'),
       compensation.positiveBuckets,
-      sideOf(other, true),
+      sideOf(other, 'positive'),
       null,
-      true,
+      'positive',
     )
     return { result: { value, compensation }, resetCollision, boundsReconciled: false }
   }
   const schema = Math.min(a.schema, other.schema)
-  for (const positive of sides) {
-    const restBefore = positive ? compensation.positiveBuckets : compensation.negativeBuckets
-    const own = reduceCompensated(sideOf(value, positive), restBefore, a.schema, schema)
-    const theirs = reduceCompensated(sideOf(other, positive), null, other.schema, schema)
+  for (const polarity of polarities) {
+    const restBefore = sideCounts(compensation, polarity)
+    const own = reduceCompensated(sideOf(value, polarity), restBefore, a.schema, schema)
+    const theirs = reduceCompensated(sideOf(other, polarity), null, other.schema, schema)
     let otherSide = theirs.side
     let otherRest = theirs.rest
     const kept = dropWithinZero(otherSide, schema, value.zeroThreshold)
     if (kept !== otherSide && otherRest !== null)
       otherRest = otherRest.subarray(otherSide.counts.length - kept.counts.length)
     otherSide = kept
-    addSideToSum(value, compensation, own.side, own.rest!, otherSide, otherRest, positive)
+    addSideToSum(value, compensation, own.side, own.rest!, otherSide, otherRest, polarity)
   }
   value.schema = compensation.schema = schema
   compensation.zeroThreshold = value.zeroThreshold
@@ -137,7 +145,7 @@ function addSideToSum(
   ownRest: Float64Array,
   other: Side,
   otherRest: Float64Array | null,
-  positive: boolean,
+  polarity: Polarity,
 ): void {
   const indexes = new Int32Array(own.indexes.length + other.indexes.length)
   const counts = new Float64Array(indexes.length)
@@ -167,13 +175,11 @@ function addSideToSum(
     n++
   }
   const spans =
-    n === own.indexes.length && own.counts === (positive ? value.positiveBuckets : value.negativeBuckets)
-      ? positive
-        ? value.positiveSpans
-        : value.negativeSpans
+    n === own.indexes.length && own.counts === sideCounts(value, polarity)
+      ? sideSpans(value, polarity)
       : spansOf(indexes, n)
-  setSide(value, positive, { spans, counts: n === counts.length ? counts : counts.slice(0, n) })
-  setSide(compensation, positive, { spans, counts: n === rest.length ? rest : rest.slice(0, n) })
+  setSide(value, polarity, { spans, counts: n === counts.length ? counts : counts.slice(0, n) })
+  setSide(compensation, polarity, { spans, counts: n === rest.length ? rest : rest.slice(0, n) })
 }
 
 function reduceCompensated(

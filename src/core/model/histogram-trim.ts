@@ -4,14 +4,19 @@
 import type { Histogram } from './histogram.ts'
 import { compact, usesCustomBuckets, type MutableHistogram } from './histogram-arithmetic.ts'
 import { bucketBound } from './histogram-bounds.ts'
-import { sideOf } from './histogram-buckets.ts'
+import { polarities, sideOf } from './histogram-buckets.ts'
 
 /**
  * The share of a bucket's observations below v, which is within the bucket: interpolated linearly,
  * or on a logarithmic scale for exponential buckets.
  */
-export function fractionBelow(lower: number, upper: number, v: number, linear: boolean): number {
-  if (linear) return (v - lower) / (upper - lower)
+export function fractionBelow(
+  lower: number,
+  upper: number,
+  v: number,
+  interpolation: 'linear' | 'exponential',
+): number {
+  if (interpolation === 'linear') return (v - lower) / (upper - lower)
   const logLower = Math.log2(Math.abs(lower))
   const logUpper = Math.log2(Math.abs(upper))
   const logV = Math.log2(Math.abs(v))
@@ -27,8 +32,9 @@ export function trimHistogram(histogram: Histogram, at: number, keepBelow: boole
   let trimmed = false
   const populated = { positive: false, negative: false }
   const out: MutableHistogram = { ...histogram, isFloat: true }
-  for (const positive of [true, false]) {
-    const { indexes, counts } = sideOf(histogram, positive)
+  for (const polarity of polarities) {
+    const positive = polarity === 'positive'
+    const { indexes, counts } = sideOf(histogram, polarity)
     const kept = counts.slice()
     for (let i = 0; i < indexes.length; i++) {
       const bucketCount = counts[i]!
@@ -102,7 +108,8 @@ function splitBucket(
   custom: boolean,
 ): Part {
   if (lower === -Infinity || upper === Infinity) return splitInfinite(lower, upper, count, at, keepBelow)
-  const below = at <= lower ? 0 : at >= upper ? count : count * fractionBelow(lower, upper, at, custom)
+  const below =
+    at <= lower ? 0 : at >= upper ? count : count * fractionBelow(lower, upper, at, custom ? 'linear' : 'exponential')
   return keepBelow
     ? { count: below, middle: middle(lower, at, positive, custom) }
     : { count: count - below, middle: middle(at, upper, positive, custom) }

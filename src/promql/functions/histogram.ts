@@ -205,7 +205,7 @@ function quantileEvaluation(
   annotations: Annotations,
   timeOf: (step: number) => number,
   labels: Evaluation['labels'],
-  labelsVary: boolean,
+  { labelsVary }: Readonly<{ labelsVary: boolean }>,
 ): Evaluation {
   return {
     labels,
@@ -232,7 +232,7 @@ export function histogramQuantile(
   checkQuantiles(phis, spans[0], annotations)
   const argument = new HistogramArgument(input, spans[1], annotations, context)
   return evaluate(argument, spans[1], annotations, context, [
-    quantileEvaluation(phis, spans[1], annotations, timeOf, (labels) => labels, false),
+    quantileEvaluation(phis, spans[1], annotations, timeOf, (labels) => labels, { labelsVary: false }),
   ])
 }
 
@@ -256,7 +256,7 @@ export function histogramQuantiles(
     quantiles.map((phis) => {
       const varies = phis.some((phi) => !Object.is(phi, phis[0]))
       const own = (labels: Labels, step: number): Labels => withLabel(labels, label, openMetricsFloat(phis[step]!))
-      return quantileEvaluation(phis, spans[0]!, annotations, timeOf, own, varies)
+      return quantileEvaluation(phis, spans[0]!, annotations, timeOf, own, { labelsVary: varies })
     }),
   )
 }

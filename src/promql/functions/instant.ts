@@ -208,7 +208,7 @@ export function toVector(scalar: Float64Array, context: FunctionContext): Vector
   const base = nextRow(out, context.budget)
   out.values.set(scalar, base)
   out.presence.fill(floatSample, base, base + scalar.length)
-  pushRow(out, [], null, false)
+  pushRow(out, [], null)
   return out
 }
 
@@ -249,7 +249,7 @@ export function absentSteps(input: Vector, matchers: readonly Matcher[], budget:
     any = true
     out.values[base + k] = 1
   }
-  if (any) pushRow(out, absentLabels(matchers), null, false)
+  if (any) pushRow(out, absentLabels(matchers), null)
   return out
 }
 

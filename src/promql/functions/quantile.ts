@@ -234,8 +234,8 @@ export function nativeFraction(
       else if (histogram.positiveBuckets.length === 0 && histogram.negativeBuckets.length > 0) to = 0
     }
     const at = (v: number): number => {
-      if (!custom && !isZero) return rank + bucketCount * fractionBelow(from, to, v, false)
-      return from === -Infinity ? bucketCount : rank + bucketCount * fractionBelow(from, to, v, true)
+      if (!custom && !isZero) return rank + bucketCount * fractionBelow(from, to, v, 'exponential')
+      return from === -Infinity ? bucketCount : rank + bucketCount * fractionBelow(from, to, v, 'linear')
     }
     if (!lowerSet && from >= lower) {
       lowerRank = rank

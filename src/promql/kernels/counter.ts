@@ -133,7 +133,8 @@ export function growthFactorFromStart(
 }
 
 /** irate (per second, with resets) or idelta of the last two samples in each window. */
-export function instantGrowth(frame: WindowFrame, from: number, to: number, isRate: boolean): void {
+export function instantGrowth(frame: WindowFrame, from: number, to: number, result: 'rate' | 'delta'): void {
+  const isRate = result === 'rate'
   const { times, values, lo, hi, out, present, base, startTimes } = frame
   for (let k = from; k < to; k++) {
     const b = hi[k]!
@@ -239,6 +240,7 @@ export function extendedGrowth(
 ): void {
   const { times, values, lo, hi, out, present, base, stepMs, rangeMs } = frame
   const starts = isCounter ? frame.startTimes : null
+  const interpolate = isCounter ? interpolatedCounter : interpolated
   for (let k = from; k < to; k++) {
     const a = lo[k]!
     const b = hi[k]!
@@ -266,7 +268,7 @@ export function extendedGrowth(
     if (firstMs > start) {
       // No sample precedes the range, but the counter may be known to have begun at 0
       if (beganInLookback)
-        left = smoothed && firstStart <= start ? interpolated(firstStart, 0, firstMs, left, start, true) : 0
+        left = smoothed && firstStart <= start ? interpolatedCounter(firstStart, 0, firstMs, left, start) : 0
     } else if (firstMs < start) {
       let t1 = firstMs
       let v1 = left
@@ -283,7 +285,7 @@ export function extendedGrowth(
         v1 = 0
         leftStart = nextStart
       }
-      left = smoothed ? interpolated(t1, v1, t2, v2, start, isCounter) : v1
+      left = smoothed ? interpolate(t1, v1, t2, v2, start) : v1
     }
 
     // The same at the range's end
@@ -293,7 +295,7 @@ export function extendedGrowth(
     let rightStart = lastStart > end ? 0 : lastStart
     if (lastMs > end) {
       if (last === a) {
-        if (beganInLookback) right = lastStart <= end ? interpolated(lastStart, 0, lastMs, right, end, true) : 0
+        if (beganInLookback) right = lastStart <= end ? interpolatedCounter(lastStart, 0, lastMs, right, end) : 0
       } else {
         let t1 = times[last - 1]!
         let v1 = values[last - 1]!
@@ -308,7 +310,7 @@ export function extendedGrowth(
           t1 = lastStart
           v1 = 0
         }
-        right = interpolated(t1, v1, t2, v2, end, isCounter)
+        right = interpolate(t1, v1, t2, v2, end)
       }
     }
 
@@ -336,10 +338,14 @@ export function extendedGrowth(
   }
 }
 
-/** Interpolates linearly between two samples. If a counter was reset between them, it is assumed to rise from 0. */
-export function interpolated(t1: number, v1: number, t2: number, v2: number, at: number, isCounter: boolean): number {
-  const from = isCounter && v2 < v1 ? 0 : v1
-  return from + ((v2 - from) * (at - t1)) / (t2 - t1)
+/** Interpolates linearly between two samples. */
+export function interpolated(t1: number, v1: number, t2: number, v2: number, at: number): number {
+  return v1 + ((v2 - v1) * (at - t1)) / (t2 - t1)
+}
+
+/** Like `interpolated`. If the counter was reset between the samples, it is assumed to rise from 0. */
+function interpolatedCounter(t1: number, v1: number, t2: number, v2: number, at: number): number {
+  return interpolated(t1, v2 < v1 ? 0 : v1, t2, v2, at)
 }
 
 /** First index in [from, to) with time ≥ limit; `to` if there is none. */

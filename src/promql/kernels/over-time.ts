@@ -33,7 +33,8 @@ export function presentOverTime(frame: WindowFrame, from: number, to: number): v
 }
 
 /** The first or last value of every window. */
-export function edgeOverTime(frame: WindowFrame, from: number, to: number, last: boolean): void {
+export function edgeOverTime(frame: WindowFrame, from: number, to: number, edge: 'first' | 'last'): void {
+  const last = edge === 'last'
   const { values, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
     if (hi[k] === lo[k]) continue
@@ -43,7 +44,8 @@ export function edgeOverTime(frame: WindowFrame, from: number, to: number, last:
 }
 
 /** Seconds of the first or last sample of every window. */
-export function edgeTime(frame: WindowFrame, from: number, to: number, last: boolean): void {
+export function edgeTime(frame: WindowFrame, from: number, to: number, edge: 'first' | 'last'): void {
+  const last = edge === 'last'
   const { times, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
     if (hi[k] === lo[k]) continue
@@ -53,11 +55,19 @@ export function edgeTime(frame: WindowFrame, from: number, to: number, last: boo
 }
 
 /**
- * Minimum (sign −1) or maximum (sign 1) of each window, NaN only if all values are.
- * With `asTime`, the time in seconds of the last sample with this value.
+ * Minimum or maximum of each window, NaN only if all values are.
+ * The result `time` is the time in seconds of the last sample with this value.
  * O(samples + windows).
  */
-export function extremeOverTime(frame: WindowFrame, from: number, to: number, sign: 1 | -1, asTime: boolean): void {
+export function extremeOverTime(
+  frame: WindowFrame,
+  from: number,
+  to: number,
+  extreme: 'min' | 'max',
+  result: 'value' | 'time',
+): void {
+  const sign = extreme === 'max' ? 1 : -1
+  const asTime = result === 'time'
   const { times, values, lo, hi, out, present, base, indexes: queue } = frame
   if (frame.steps === 1 || frame.rangeMs <= frame.stepMs) return separateExtremes(frame, from, to, sign, asTime)
 
@@ -138,10 +148,11 @@ const blockLength = 32
 const overlapMax = 64
 
 /**
- * Kahan–Neumaier sum of each window or, with `mean`, its mean: the sum divided by the count,
+ * Kahan–Neumaier sum of each window, or its mean: the sum divided by the count,
  * or computed incrementally if the sum would overflow.
  */
-export function sumOverTime(frame: WindowFrame, from: number, to: number, mean: boolean): void {
+export function sumOverTime(frame: WindowFrame, from: number, to: number, result: 'sum' | 'mean'): void {
+  const mean = result === 'mean'
   const { values, lo, hi, out, present, base, length, numbers } = frame
   if (wholePrefixSums(values, length, numbers)) {
     for (let k = from; k < to; k++) {
@@ -262,7 +273,8 @@ function blockedSum(values: Float64Array, blocks: Float64Array, a: number, b: nu
 }
 
 /** Population variance of each window (Welford, compensated), or its square root. */
-export function varianceOverTime(frame: WindowFrame, from: number, to: number, root: boolean): void {
+export function varianceOverTime(frame: WindowFrame, from: number, to: number, result: 'variance' | 'deviation'): void {
+  const root = result === 'deviation'
   const { values, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
     const a = lo[k]!

@@ -4,9 +4,10 @@ import type { WindowFrame } from './window.ts'
 
 /**
  * Fits a line to the samples of each window with at least 2 samples. Returns its slope per second (deriv) or, with
- * `predict`, its value params[0][k] seconds after the evaluation time (predict_linear).
+ * `prediction`, its value params[0][k] seconds after the evaluation time (predict_linear).
  */
-export function regressionOverTime(frame: WindowFrame, from: number, to: number, predict: boolean): void {
+export function regressionOverTime(frame: WindowFrame, from: number, to: number, result: 'slope' | 'prediction'): void {
+  const predict = result === 'prediction'
   const { times, values, lo, hi, out, present, base, params, evalStartMs, evalStepMs } = frame
   for (let k = from; k < to; k++) {
     const a = lo[k]!

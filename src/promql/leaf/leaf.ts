@@ -126,7 +126,12 @@ export function runLeaf(leaf: Leaf, source: SeriesSource, budget: Budget): LeafR
  * Like runLeaf, with pauses between series.
  * @param isOnlySource whether no results of other sources will be merged with this one.
  */
-export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isOnlySource = false): Steps<LeafResult> {
+export function* leafSteps(
+  leaf: Leaf,
+  source: SeriesSource,
+  budget: Budget,
+  { isOnlySource = false } = {},
+): Steps<LeafResult> {
   budget.poll()
   const annotations = new Annotations()
   const { steps } = leaf.grid
@@ -508,7 +513,7 @@ class LeafRows {
       // No value if all samples are later than t
       if (i === a && (i === b || times[i] !== t)) continue
       if (i < b && times[i] === t) values[base + k] = own[i]!
-      else if (i < b) values[base + k] = interpolated(times[i - 1]!, own[i - 1]!, times[i]!, own[i]!, t, false)
+      else if (i < b) values[base + k] = interpolated(times[i - 1]!, own[i - 1]!, times[i]!, own[i]!, t)
       else values[base + k] = own[i - 1]!
       presence[base + k] = floatSample
     }
@@ -657,11 +662,11 @@ function extended(
   if (times[last]! <= startMs) return none
   const left =
     smoothed && times[first]! < startMs
-      ? interpolated(times[first]!, values[first]!, times[first + 1]!, values[first + 1]!, startMs, false)
+      ? interpolated(times[first]!, values[first]!, times[first + 1]!, values[first + 1]!, startMs)
       : values[first]!
   const right =
     smoothed && last > a && times[last]! > endMs
-      ? interpolated(times[last - 1]!, values[last - 1]!, times[last]!, values[last]!, endMs, false)
+      ? interpolated(times[last - 1]!, values[last - 1]!, times[last]!, values[last]!, endMs)
       : values[last]!
 
   // Between `left` and `right`, keep only the samples strictly inside the range

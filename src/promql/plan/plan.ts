@@ -254,7 +254,7 @@ class PlanBuilder {
   /** The leaf of a range selector that is the whole query. */
   #raw(expr: MatrixSelector, grid: Grid): Node {
     const { selector } = expr
-    const rangeMs = this.#times.durationMs(expr.range, false)
+    const rangeMs = this.#times.durationMs(expr.range, { mayBeNegative: false })
     const selectorTimes = this.#times.ofSelector(selector, grid)
     const marginMs = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
     return this.#graph.leafNode('matrix', [], {
@@ -386,7 +386,7 @@ class PlanBuilder {
     operations: Operations,
   ): Node {
     const params = args.map((arg) => this.build(arg, grid))
-    const rangeMs = this.#times.durationMs(range.range, false)
+    const rangeMs = this.#times.durationMs(range.range, { mayBeNegative: false })
     const { selector } = range
     const selectorTimes = this.#times.ofSelector(selector, grid)
     const marginMs = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
@@ -448,9 +448,9 @@ class PlanBuilder {
 
   /** Builds the expression of a subquery on its own grid, which covers the windows of all steps of `grid`. */
   #subquery(expr: Subquery, grid: Grid): { of: Node; rangeMs: number; selectorTimes: SelectorTimes; offsetMs: number } {
-    const rangeMs = this.#times.durationMs(expr.range, false)
-    const offsetMs = expr.offset === null ? 0 : this.#times.durationMs(expr.offset, true)
-    const written = expr.step === null ? 0 : this.#times.durationMs(expr.step, false)
+    const rangeMs = this.#times.durationMs(expr.range, { mayBeNegative: false })
+    const offsetMs = expr.offset === null ? 0 : this.#times.durationMs(expr.offset)
+    const written = expr.step === null ? 0 : this.#times.durationMs(expr.step, { mayBeNegative: false })
     const { defaultSubqueryStepMs } = this.#options
     const fallback = typeof defaultSubqueryStepMs === 'number' ? defaultSubqueryStepMs : defaultSubqueryStepMs(rangeMs)
     const stepMs = written > 0 ? written : Math.max(1, fallback)

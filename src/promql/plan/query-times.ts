@@ -20,14 +20,14 @@ export class QueryTimes implements TimesOfQuery {
   }
 
   /** Throws PROMQL_PARSE with the position, as Prometheus does. */
-  durationMs(duration: DurationExpr, mayBeNegative = true): number {
+  durationMs(duration: DurationExpr, { mayBeNegative = true } = {}): number {
     const { ms, problem } = durationValue(duration, this.#durations, mayBeNegative)
     if (problem !== null) throw new PromhiveError('PROMQL_PARSE', problem)
     return ms
   }
 
   ofSelector(expr: VectorSelector, grid: Grid): SelectorTimes {
-    const offset = expr.offset === null ? 0 : this.durationMs(expr.offset, true)
+    const offset = expr.offset === null ? 0 : this.durationMs(expr.offset)
     return this.shifted(expr.at, offset, grid)
   }
 

@@ -82,9 +82,9 @@ type Row = readonly [
   digits: number,
 ]
 const rows: readonly Row[] = [
-  ['sum', (f, a, b) => sumOverTime(f, a, b, false), kahan, 12],
-  ['max', (f, a, b) => extremeOverTime(f, a, b, 1, false), extreme(1), 17],
-  ['min', (f, a, b) => extremeOverTime(f, a, b, -1, false), extreme(-1), 17],
+  ['sum', (f, a, b) => sumOverTime(f, a, b, 'sum'), kahan, 12],
+  ['max', (f, a, b) => extremeOverTime(f, a, b, 'max', 'value'), extreme(1), 17],
+  ['min', (f, a, b) => extremeOverTime(f, a, b, 'min', 'value'), extreme(-1), 17],
   ['quantile', quantileOverTime, quantile, 17],
   ['resets', (f, a, b) => countEvents(f, a, b, true), (w) => w.filter((v, i) => i > 0 && v < w[i - 1]!).length, 17],
   [
@@ -130,10 +130,10 @@ it.each(rows)('%s of every window', (name, kernel, plain, digits) => {
 it('means and spreads do not overflow where their result does not', () => {
   const { times, values } = series('huge', 200, 3)
   const frame = frameOf(times, values, 20, 2000, 60)
-  sumOverTime(frame, 0, 60, true)
+  sumOverTime(frame, 0, 60, 'mean')
   for (let k = 10; k < 60; k++) expect(Math.abs(frame.out[3 + k]!)).toBeLessThan(1e308)
   const same = frameOf(times, new Float64Array(200).fill(0.1), 20, 2000, 60)
-  varianceOverTime(same, 0, 60, true)
+  varianceOverTime(same, 0, 60, 'deviation')
   for (let k = 1; k < 60; k++) expect(same.out[3 + k]).toBe(0)
 })
 
@@ -158,7 +158,7 @@ it.each([60, 61, 200])('the time of an extreme in windows of %i ms is that of it
   const { times, values } = series('wild', 400, 5)
   const frame = frameOf(times, values, 60, rangeMs, 90)
   for (const sign of [1, -1] as const) {
-    extremeOverTime(frame, 0, 90, sign, true)
+    extremeOverTime(frame, 0, 90, sign === 1 ? 'max' : 'min', 'time')
     for (let k = 0; k < 90; k++) {
       let best = frame.lo[k]
       for (let i = best; i < frame.hi[k]; i++)
