@@ -10,7 +10,7 @@ export type Msgpack = Readonly<{ pack(value: unknown): Uint8Array; unpack(bytes:
 const keptBytesMax = 1 << 20
 
 /** @param sharesObjects an object that occurs several times in a value is written once. */
-export function msgpackCodec(sharesObjects = false): Msgpack {
+export function msgpackCodec({ sharesObjects = false } = {}): Msgpack {
   // `moreTypes` keeps the type of arrays: without it, each bucket of a histogram would be written as one byte
   const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: sharesObjects })
   return {

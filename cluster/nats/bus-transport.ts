@@ -8,7 +8,7 @@ import type { HiveNames } from './names.ts'
 import type { Reply } from './responder.ts'
 import { partsOf, type PartJoiner, type ResponsePart } from './response-parts.ts'
 
-const codec = msgpackCodec(true)
+const codec = msgpackCodec({ sharesObjects: true })
 
 /** Whether a request takes only one response, rather than a stream of them. */
 export const isSingle = (requestId: string): boolean => requestId.includes('.one.')

@@ -69,7 +69,7 @@ export function* readTextEntries(body: Uint8Array, dialect: Dialect, options: Re
 function* plainTextEntries(body: Uint8Array, dialect: Dialect, typeAndUnit: boolean): Generator<MetricEntry> {
   const reader = lineReaderFor(dialect)
   reader.open(terminated(body), body.length)
-  if ((yield* bodyEntries(reader, unknownFamily(), typeAndUnit)) === 'problem') throw reader.failure()
+  if ((yield* bodyEntries(reader, unknownFamily(), { typeAndUnit })) === 'problem') throw reader.failure()
 }
 
 /** Type and unit of the current family, from its metadata. */
@@ -80,7 +80,7 @@ export const unknownFamily = (): FamilyState => ({ type: 'unknown', unit: '' })
 export function* bodyEntries(
   reader: LineReader,
   state: FamilyState,
-  typeAndUnit: boolean,
+  { typeAndUnit }: Readonly<{ typeAndUnit: boolean }>,
 ): Generator<MetricEntry, 'end' | 'problem', undefined> {
   for (;;) {
     const kind = reader.next()

@@ -41,7 +41,11 @@ export function acceptHeader(protocols: readonly ProtocolName[], scheme: string)
  * invalid or unknown and there is no fallback.
  * @param contentType '' if the header is missing.  fallback: '' = none.  hasOpenMetrics2: --enable-feature=openmetrics2.
  */
-export function formatOf(contentType: string, fallback: ProtocolName | '', hasOpenMetrics2 = false): ExpositionFormat {
+export function formatOf(
+  contentType: string,
+  fallback: ProtocolName | '',
+  { hasOpenMetrics2 = false } = {},
+): ExpositionFormat {
   const instead = fallback === '' ? null : formats[protocolHeaders[fallback].split(';')[0]!]!
   if (contentType === '') {
     if (instead !== null) return instead

@@ -163,11 +163,11 @@ export abstract class LineReader {
   }
 
   /** @returns the offset after the name, −1 for a problem. */
-  protected familyName(from: number, keyword: string, lineFeeds: boolean): number {
+  protected familyName(from: number, keyword: string): number {
     const { bytes } = this
     let at = from
     if (bytes[at] === QUOTE) {
-      at = this.quotedEnd(at, lineFeeds)
+      at = this.quotedEnd(at, 'multi-line')
       if (at < 0 || !this.#checkUtf8(from + 1, at - 1, 'text')) return -1
       this.nameStart = from + 1
       this.nameEnd = at - 1
@@ -185,7 +185,7 @@ export abstract class LineReader {
   }
 
   /** @returns the offset after the closing quote, −1 for a problem. */
-  protected quotedEnd(from: number, lineFeeds: boolean): number {
+  protected quotedEnd(from: number, extent: 'multi-line' | 'single-line'): number {
     const { bytes, end } = this
     for (let at = from + 1; at < end; at++) {
       const c = bytes[at]!
@@ -193,7 +193,7 @@ export abstract class LineReader {
       if (c === BACKSLASH) {
         at++
         if (bytes[at] === LF) break
-      } else if (c === LF && !lineFeeds) break
+      } else if (c === LF && extent === 'single-line') break
     }
     this.fail('quoted text does not end', from)
     return -1

@@ -41,13 +41,13 @@ export class OpenMetricsLines extends LineReader {
       this.nameEnd = at
       this.labelCount = 0
       if (bytes[at] === OPEN) {
-        at = this.#readLabels(at + 1, false)
+        at = this.#readLabels(at + 1, 'series')
         if (at < 0) return entry.problem
       }
     } else if (c === OPEN) {
       this.nameStart = -1
       this.labelCount = 0
-      at = this.#readLabels(at + 1, false)
+      at = this.#readLabels(at + 1, 'series')
       if (at < 0) return entry.problem
       if (this.nameStart < 0) return (this.fail('metric name not set', at), entry.problem)
     } else {
@@ -78,7 +78,7 @@ export class OpenMetricsLines extends LineReader {
         return this.fail('expected next entry after timestamp', at)
       }
       this.exemplarCount = 0
-      at = this.#readLabels(at + 4, true)
+      at = this.#readLabels(at + 4, 'exemplar')
       if (at < 0) return false
       if (bytes[at] !== SPACE) return this.fail('expected value after exemplar labels', at)
       at = this.#readNumber(at + 1, 'value after exemplar labels')
@@ -119,7 +119,8 @@ export class OpenMetricsLines extends LineReader {
     return at
   }
 
-  #readLabels(from: number, exemplar: boolean): number {
+  #readLabels(from: number, owner: 'exemplar' | 'series'): number {
+    const exemplar = owner === 'exemplar'
     const { bytes } = this
     let at = from
     for (;;) {
@@ -129,7 +130,7 @@ export class OpenMetricsLines extends LineReader {
       let nameEnd: number
       const quoted = c === QUOTE
       if (quoted) {
-        at = this.quotedEnd(at, !exemplar)
+        at = this.quotedEnd(at, exemplar ? 'single-line' : 'multi-line')
         if (at < 0) return -1
         nameStart++
         nameEnd = at - 1
@@ -154,7 +155,7 @@ export class OpenMetricsLines extends LineReader {
       const valueStart = at + 1
       at =
         bytes[valueStart] === QUOTE
-          ? this.quotedEnd(valueStart, false)
+          ? this.quotedEnd(valueStart, 'single-line')
           : (this.fail('expected label value', valueStart), -1)
       if (at < 0) return -1
       if (
@@ -190,7 +191,7 @@ export class OpenMetricsLines extends LineReader {
           ? 'UNIT'
           : ''
     if (keyword === '') return (this.fail('expected HELP, TYPE, UNIT or EOF after #', at), entry.problem)
-    at = this.familyName(at + 5, keyword, true)
+    at = this.familyName(at + 5, keyword)
     if (at < 0) return entry.problem
     const lineEnd = bytes.indexOf(LF, at)
     if (bytes[at] !== SPACE || lineEnd < 0 || lineEnd >= end)

@@ -137,13 +137,13 @@ function readSeries(reader: Reader): { name: string; pairs: string[] } {
     if (bare === '') throw reader.problem('expected a valid start token')
     return { name: bare, pairs: [] }
   }
-  const { name, pairs } = readLabels(reader, bare === '')
+  const { name, pairs } = readLabels(reader, bare === '' ? 'name and labels' : 'labels')
   if (bare === '' && name === '') throw reader.problem('metric name not set')
   return { name: bare || name, pairs }
 }
 
 /** Reads the labels after `{`. */
-function readLabels(reader: Reader, mayHaveName: boolean): { name: string; pairs: string[] } {
+function readLabels(reader: Reader, content: 'name and labels' | 'labels'): { name: string; pairs: string[] } {
   const pairs: string[] = []
   let name = ''
   for (let isFirst = true; !reader.take('}'); isFirst = false) {
@@ -159,7 +159,7 @@ function readLabels(reader: Reader, mayHaveName: boolean): { name: string; pairs
       if (pairs.length <= limits.labelsPerSeriesMax * 2) pairs.push(label, unescaped(value[1]!))
     } else {
       if (inQuotes === null) throw reader.problem('expected equal')
-      if (!isFirst || !mayHaveName)
+      if (!isFirst || content === 'labels')
         throw reader.problem('metric name must be the first item in the label set, and there once')
       name = label
     }
@@ -234,7 +234,7 @@ function readTail(reader: Reader, sample: Sample2): void {
   let hasStart = false
   while (!reader.take('\n')) {
     if (reader.take(' # {')) {
-      const { pairs } = readLabels(reader, false)
+      const { pairs } = readLabels(reader, 'labels')
       const found = reader.match(exemplarValue)
       if (found === null) throw reader.problem('expected exemplar value and timestamp')
       const value = numberOf(reader, found[1]!, 'exemplar value')

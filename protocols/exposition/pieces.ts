@@ -29,7 +29,7 @@ export function* readTextPieces(source: TextSource, pieceBytes: number): Generat
     const isLast = length < bytes.length - 1 || offset + length >= size
     bytes[length] = 10 // the reader stops here
     reader.open(bytes.subarray(0, length + 1), length, { line, offset })
-    const end = yield* bodyEntries(reader, family, false)
+    const end = yield* bodyEntries(reader, family, { typeAndUnit: false })
     if (isLast && end === 'end') return
     // either the piece ends within this entry, or the entry is invalid; # EOF may be followed by more text
     const cut = reader.start

@@ -113,7 +113,7 @@ export class TextLines extends LineReader {
       let nameEnd: number
       const quoted = c === QUOTE
       if (quoted) {
-        at = this.quotedEnd(at, true)
+        at = this.quotedEnd(at, 'multi-line')
         if (at < 0) return -1
         nameStart++
         nameEnd = at - 1
@@ -138,7 +138,7 @@ export class TextLines extends LineReader {
       }
       at = skipBlanks(bytes, at + 1)
       const valueStart = at
-      at = bytes[at] === QUOTE ? this.quotedEnd(at, true) : (this.fail('expected label value', at), -1)
+      at = bytes[at] === QUOTE ? this.quotedEnd(at, 'multi-line') : (this.fail('expected label value', at), -1)
       if (at < 0 || !this.addLabel(nameStart, nameEnd, valueStart + 1, at - 1)) return -1
       at = skipBlanks(bytes, at)
       if (bytes[at] === COMMA) at = skipBlanks(bytes, at + 1)
@@ -156,7 +156,7 @@ export class TextLines extends LineReader {
     if (!isHelp && !matches(bytes, at, 'TYPE')) return entry.comment
     at += 4
     if (bytes[at] !== SPACE && bytes[at] !== TAB) return entry.comment
-    at = this.familyName(skipBlanks(bytes, at), isHelp ? 'HELP' : 'TYPE', true)
+    at = this.familyName(skipBlanks(bytes, at), isHelp ? 'HELP' : 'TYPE')
     if (at < 0) return entry.problem
     // a quoted family name may contain line feeds
     const textEnd = bytes.indexOf(LF, at)

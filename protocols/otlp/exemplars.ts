@@ -36,7 +36,7 @@ function readExemplar(reader: ProtoReader): PointExemplar {
     const tag = reader.tag()
     if (tag === 0x11) timeMs = readMs(reader)
     else if (tag === 0x19) value = reader.double()
-    else if (tag === 0x31) value = readFixed(reader, true)
+    else if (tag === 0x31) value = readFixed(reader, 'signed')
     else if (tag === 0x22 || tag === 0x2a) {
       const id = readId(reader)
       if (!/^0*$/.test(id)) ids.push([tag === 0x22 ? 'span_id' : 'trace_id', id])

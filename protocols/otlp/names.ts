@@ -83,8 +83,8 @@ const escapeUnit = (word: string): string =>
     .replace(/^_/, '')
 
 /** The unit for the label `__unit__` and for metadata. */
-export function unitName(unit: string, escape: boolean): string {
-  const words = unitWords(unit).map((word) => (escape ? escapeUnit(word) : word))
+export function unitName(unit: string, form: 'escaped' | 'unescaped'): string {
+  const words = unitWords(unit).map((word) => (form === 'escaped' ? escapeUnit(word) : word))
   return words
     .filter((word) => word !== '')
     .join('_')

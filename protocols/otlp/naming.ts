@@ -168,7 +168,11 @@ export class Naming {
 
   metadataOf(metric: MetricText): Metadata {
     const help = utf8.decode(this.#reader.bytes.subarray(metric.helpStart, metric.helpEnd))
-    return { type: metric.isKeptDelta ? 'unknown' : typeOf(metric), help, unit: unitName(this.#unitOf(metric), true) }
+    return {
+      type: metric.isKeptDelta ? 'unknown' : typeOf(metric),
+      help,
+      unit: unitName(this.#unitOf(metric), 'escaped'),
+    }
   }
 
   /**
@@ -203,7 +207,7 @@ export class Naming {
     const more: Attribute[] = []
     if (this.#options.typeAndUnitLabels) {
       if (!metric.isKeptDelta) more.push(['__type__', typeOf(metric)])
-      more.push(['__unit__', unitName(unitName(unit, true), escapes(this.#options))])
+      more.push(['__unit__', unitName(unitName(unit, 'escaped'), escapes(this.#options) ? 'escaped' : 'unescaped')])
     }
     if (label !== '') more.push([label, formatFloatF(bound)])
     more.push([metricNameLabel, family + suffix])

@@ -65,9 +65,9 @@ export class Point {
         reader.skip(tag)
       } else if (kind === 'number') {
         if (tag === 0x21) this.value = reader.double()
-        else if (tag === 0x31) this.value = readFixed(reader, true)
+        else if (tag === 0x31) this.value = readFixed(reader, 'signed')
         else reader.skip(tag)
-      } else if (tag === 0x21) this.count = readFixed(reader, false)
+      } else if (tag === 0x21) this.count = readFixed(reader, 'unsigned')
       else if (tag === 0x29) {
         this.sum = reader.double()
         this.hasSum = true
@@ -93,14 +93,14 @@ export class Point {
   }
 
   #explicit(reader: ProtoReader, tag: number): void {
-    if (tag === 0x31 || tag === 0x32) readMany(reader, tag, this.counts, () => readFixed(reader, false))
+    if (tag === 0x31 || tag === 0x32) readMany(reader, tag, this.counts, () => readFixed(reader, 'unsigned'))
     else if (tag === 0x39 || tag === 0x3a) readMany(reader, tag, this.bounds, () => reader.double())
     else reader.skip(tag)
   }
 
   #exponential(reader: ProtoReader, tag: number): void {
     if (tag === 0x30) this.scale = reader.sint32()
-    else if (tag === 0x39) this.zeroCount = readFixed(reader, false)
+    else if (tag === 0x39) this.zeroCount = readFixed(reader, 'unsigned')
     else if (tag === 0x71) this.zeroThreshold = reader.double()
     else if (tag === 0x42) this.positive = readSide(reader)
     else if (tag === 0x4a) this.negative = readSide(reader)
@@ -162,7 +162,8 @@ export function readMs(reader: ProtoReader): number {
 }
 
 /** Reads a 64-bit integer, rounded above 2^53. */
-export function readFixed(reader: ProtoReader, isSigned: boolean): number {
+export function readFixed(reader: ProtoReader, type: 'signed' | 'unsigned'): number {
+  const isSigned = type === 'signed'
   const { at, view } = reader
   if (at + 8 > reader.end) throw reader.short()
   reader.at = at + 8

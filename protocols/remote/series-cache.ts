@@ -96,7 +96,7 @@ export class SeriesCache {
     // Math.abs: a clock that was set back does not delay the sweep
     if (held === 0 || Math.abs(nowMs - this.#sweptAtMs) < this.#options.idleMs / (held + 1)) return
     this.#sweptAtMs = nowMs
-    this.#collect(false)
+    this.#collect('idle')
   }
 
   /**
@@ -162,7 +162,7 @@ export class SeriesCache {
   add(bytes: Uint8Array, view: DataView, start: number, end: number, handle: number): boolean {
     const length = end - start
     if (length > segmentBytes / 4) return false
-    if (this.#count >= this.#options.entriesMax) this.#collect(true)
+    if (this.#count >= this.#options.entriesMax) this.#collect('all')
     const offset = this.#place(length)
     if (this.#count * 2 >= this.#table.length) this.#growTable()
     let entry = this.#free
@@ -213,7 +213,7 @@ export class SeriesCache {
     }
     // A few evictions are not worth a walk through all segments: `begin` gets to them in turn
     if (this.evictions - evictions > this.#count / 16)
-      for (let n = this.#segments.length; n > 0; n--) this.#collect(false)
+      for (let n = this.#segments.length; n > 0; n--) this.#collect('idle')
   }
 
   /** Removes all entries. */
@@ -249,7 +249,7 @@ export class SeriesCache {
     let index = this.#segments.indexOf(null)
     if (index < 0 && this.#segments.length < this.#segmentsMax) index = this.#segments.push(null) - 1
     if (index < 0) {
-      this.#collect(true)
+      this.#collect('all')
       index = this.#segments.indexOf(null)
     }
     const memory = new ArrayBuffer(segmentBytes)
@@ -262,9 +262,9 @@ export class SeriesCache {
    * Sweeps one segment other than the current one.
    * `all`: removes all its entries; else only idle ones, and moves the rest to the current segment if few remain.
    */
-  #collect(all: boolean): void {
+  #collect(which: 'all' | 'idle'): void {
     const held = this.#segments.length
-    const alone = all && this.#segments.every((segment, i) => segment === null || i === this.#current)
+    const alone = which === 'all' && this.#segments.every((segment, i) => segment === null || i === this.#current)
     for (let tries = 0; tries < held; tries++) {
       const index = this.#oldest
       this.#oldest = (this.#oldest + 1) % held
@@ -272,7 +272,7 @@ export class SeriesCache {
       if (segment === null || (index === this.#current && !alone)) continue
       const before = seconds(this.#nowMs - this.#options.idleMs)
       this.#walk(index, segment, (entry) => {
-        if (all || this.#used[entry]! < before) this.#evict(entry, segment)
+        if (which === 'all' || this.#used[entry]! < before) this.#evict(entry, segment)
       })
       if (segment.live > 0 && segment.live < segment.end / 2 && this.#hasRoom(segment.live)) {
         this.#walk(index, segment, (entry, at, length) => {

@@ -83,7 +83,7 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
         break
       case 129:
       case 130:
-        readNumbers(reader, tag, bounds, false)
+        readNumbers(reader, tag, bounds, 'double')
         break
       case 136:
         startTimeMs = reader.int64()
@@ -117,7 +117,7 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
  */
 function readBuckets(reader: ProtoReader, tag: number, spans: Span[], deltas: number[], counts: number[]): void {
   if (tag === 66) readSpan(reader, spans)
-  else readNumbers(reader, tag, tag <= 74 ? deltas : counts, tag <= 74)
+  else readNumbers(reader, tag, tag <= 74 ? deltas : counts, tag <= 74 ? 'sint64' : 'double')
 }
 
 function readSpan(reader: ProtoReader, into: Span[]): void {
@@ -136,13 +136,13 @@ function readSpan(reader: ProtoReader, into: Span[]): void {
 }
 
 /** Reads a repeated field, packed or not. */
-function readNumbers(reader: ProtoReader, tag: number, into: number[], zigzag: boolean): void {
+function readNumbers(reader: ProtoReader, tag: number, into: number[], type: 'sint64' | 'double'): void {
   const packed = (tag & 7) === 2
   const stop = packed ? reader.span() : reader.at + 1
   do {
     if (packed && reader.at >= stop) break
     if (into.length >= bucketsMax) throw reader.problem(`more than ${bucketsMax} buckets`, 0)
-    into.push(zigzag ? reader.sint64() : reader.double())
+    into.push(type === 'sint64' ? reader.sint64() : reader.double())
   } while (packed)
   if (packed && reader.at !== stop) throw reader.short()
 }

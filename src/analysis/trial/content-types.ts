@@ -48,7 +48,7 @@ export class ContentTypes {
 
 function hasKnownType({ headers }: HttpResponse): boolean {
   try {
-    formatOf(headers['content-type'] ?? '', '', true)
+    formatOf(headers['content-type'] ?? '', '', { hasOpenMetrics2: true })
     return true
   } catch {
     return false

@@ -7,7 +7,11 @@ import type { Evaluator, QueryRange } from './comparing/expressions.ts'
 import type { Prometheus } from './source/prometheus.ts'
 
 /** @param isComparison whether it reads only the samples of Prometheus. */
-export function ourEngine(queries: QueryService, isComparison: boolean, signal: Cancellation): Evaluator {
+export function ourEngine(
+  queries: QueryService,
+  { isComparison }: Readonly<{ isComparison: boolean }>,
+  signal: Cancellation,
+): Evaluator {
   const defaults = {
     timeoutMs: null,
     limit: 0,

@@ -207,7 +207,7 @@ export class Trial {
       prometheus,
       dashboards: backend.dashboards,
       engines: {
-        ours: ourEngine(queries(), true, signal),
+        ours: ourEngine(queries(), { isComparison: true }, signal),
         theirs: theirEngine(prometheus, signal),
         version: reloads.facts.version,
         features,

@@ -241,7 +241,9 @@ export function trialRoutes(trial: Trial, { queries }: BackendDependencies): Rou
         const timeMs = Math.round(1000 * Number.parseFloat(form.first('time')))
         if (!Number.isSafeInteger(timeMs))
           throw new PromhiveError('BAD_REQUEST', 'invalid parameter "time": expected Unix seconds')
-        return success(await ourEngine(queries(), true, cancellation)(form.first('query'), atInstant(timeMs)))
+        return success(
+          await ourEngine(queries(), { isComparison: true }, cancellation)(form.first('query'), atInstant(timeMs)),
+        )
       },
     },
   ]

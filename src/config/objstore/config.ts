@@ -105,15 +105,17 @@ export function parseObjstoreConfig(source: string, path: string): Parsed & Read
   const { root } = tree
   const type = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'type')?.value : undefined
   const kind = type?.kind === 'scalar' && !isNull(type) ? type.text.toUpperCase() : ''
-  const readWith = (ignoreUnknown: boolean) => {
+  const readWith = ({ ignoreUnknown }: Readonly<{ ignoreUnknown: boolean }>) => {
     const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown })
     const parsed = read(kind, root, type ?? root, reader)
     return { ...parsed, warnings: [...neverExpandedWarnings(source, path), ...otherSyntaxWarnings(reader)] }
   }
-  const strict = readWith(false)
+  const strict = readWith({ ignoreUnknown: false })
   const mayBeIgnored =
     lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))
-  return strict.config === null && mayBeIgnored ? { ...strict, config: readWith(true).config } : strict
+  return strict.config === null && mayBeIgnored
+    ? { ...strict, config: readWith({ ignoreUnknown: true }).config }
+    : strict
 }
 
 /** @param type the value of the key `type`, for the position of a problem. */

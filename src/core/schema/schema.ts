@@ -123,7 +123,7 @@ export class Reader {
   }
 
   /** Stores the position of a struct or map, for problems that are found later. */
-  remember(value: object, node: YamlNode, path: string, broken: boolean): void {
+  remember(value: object, node: YamlNode, path: string, { broken }: Readonly<{ broken: boolean }>): void {
     this.#places.set(value, { node, path, broken })
   }
 
@@ -505,7 +505,7 @@ export function map<T>(
       if (broken) return undefined
 
       const out = Object.freeze(Object.fromEntries(entries))
-      reader.remember(out, node, path, false)
+      reader.remember(out, node, path, { broken: false })
       return out
     },
     zero: () => Object.freeze({}),
@@ -598,7 +598,7 @@ export function struct<F extends Fields>(
     read: stepwise(function* (node, reader, path) {
       if (isNull(node)) {
         const empty = zero()
-        reader.remember(empty, node, path, false)
+        reader.remember(empty, node, path, { broken: false })
         return empty
       }
       if (node.kind !== 'map') return mismatch(node, reader, path, typeName)
@@ -630,13 +630,13 @@ export function struct<F extends Fields>(
 
       // A struct with invalid values is still returned, with defaults in their place, but is marked as broken
       let result = out as Value
-      reader.remember(result, node, path, broken)
+      reader.remember(result, node, path, { broken })
       if (!broken && options.check !== undefined) {
         const before = reader.problems.length
         const changed = options.check(result, (key, message) => reader.problemIn(result, key, message))
         const failed = reader.problems.length > before
         if (changed !== undefined && changed !== result) result = reader.moved(result, changed as Value)
-        if (failed) reader.remember(result, node, path, true)
+        if (failed) reader.remember(result, node, path, { broken: true })
       }
       return Object.freeze(result)
     }),

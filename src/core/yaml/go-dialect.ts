@@ -192,7 +192,7 @@ class Scanner {
   get #indent(): number {
     return this.#indents.at(-1) ?? -1
   }
-  #doubt(at: number, message: string, certain = false): void {
+  #doubt(at: number, message: string, { certain = false } = {}): void {
     if (this.doubts.length < doubtsMax || certain) this.doubts.push({ at, message, certain })
   }
   #newLine(): void {
@@ -307,7 +307,7 @@ class Scanner {
       case '%':
       case '@':
       case '`':
-        this.#doubt(this.#at, `found character '${char}' that cannot start any token`, true)
+        this.#doubt(this.#at, `found character '${char}' that cannot start any token`, { certain: true })
         return false
     }
     this.#mayBeKey()

@@ -267,7 +267,7 @@ function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
   const out: YamlPair[] = []
   /** The index in `out` of each key that a merge has added. Any later pair replaces such a key. */
   const mergedKeys = new Map<string, number>()
-  const add = (pair: YamlPair, fromMerge: boolean): void => {
+  const add = (pair: YamlPair, { fromMerge }: Readonly<{ fromMerge: boolean }>): void => {
     const index = mergedKeys.get(pair.key.text)
     if (index !== undefined) {
       out[index] = pair
@@ -287,13 +287,13 @@ function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
 
   for (const pair of pairs) {
     if (!isMerge(pair.key)) {
-      add(pair, false)
+      add(pair, { fromMerge: false })
       continue
     }
     // The first map of a list wins, so it is added last
     const sources = pair.value.kind === 'list' ? pair.value.items.toReversed() : [pair.value]
     for (const source of sources) {
-      if (source.kind === 'map') for (const inner of source.pairs) add(inner, true)
+      if (source.kind === 'map') for (const inner of source.pairs) add(inner, { fromMerge: true })
       else report(source.at, 'yaml: map merge requires map or sequence of maps as the value')
     }
   }

@@ -88,7 +88,7 @@ export class DiscoveryManager {
    * secrets do not interrupt all series.
    * @param all false sends groups only to sets that are new or have other sections than before.
    */
-  apply(sets: ReadonlyMap<string, readonly DiscoveryConfig[]>, all = true): void {
+  apply(sets: ReadonlyMap<string, readonly DiscoveryConfig[]>, { all = true } = {}): void {
     const before = this.#providers
     const next = new Set<Provider>()
     const byText = Map.groupBy(before, ({ text }) => text)
@@ -116,7 +116,7 @@ export class DiscoveryManager {
     }
     const { clock, metrics } = this.#ports
     this.#reopening?.cancel()
-    if (this.#unopened.length > 0) this.#reopening = clock.after(reopenMs, () => this.apply(sets, false))
+    if (this.#unopened.length > 0) this.#reopening = clock.after(reopenMs, () => this.apply(sets, { all: false }))
     metrics.failedConfigs.labels(this.#name).set(this.#unopened.length)
     this.#providers = [...next]
     const gone = before.filter((provider) => !next.has(provider))

@@ -181,7 +181,7 @@ export class WriteReceiver {
       decoder.decode(this.#memory, this.#view, length, this.#options.nowMs())
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code === 'UNAVAILABLE')
-        return Promise.resolve(this.#failed(thrown, second))
+        return Promise.resolve(this.#failed(thrown, second ? 'v2' : 'v1'))
       return Promise.resolve({
         status: 400,
         message: thrown.message,
@@ -230,7 +230,7 @@ export class WriteReceiver {
         start = end
       }
     } catch (thrown) {
-      broken = thrown instanceof PromhiveError ? refused(400, thrown.message) : this.#failed(thrown, false)
+      broken = thrown instanceof PromhiveError ? refused(400, thrown.message) : this.#failed(thrown, 'v1')
     }
     transaction.leave()
     const outcomes = await Promise.all(appends)
@@ -283,7 +283,7 @@ export class WriteReceiver {
         this.#withoutMetadata.inc(result.pending ? samples : result.appended)
       }
     } catch (thrown) {
-      return this.#failed(thrown, false)
+      return this.#failed(thrown, 'v1')
     }
     if (refusal === '') return { status: 204, message: '', retryAfterSeconds: 0, written: null }
     return { ...refused(400, refusal), lateRefusal }
@@ -314,21 +314,21 @@ export class WriteReceiver {
       }
       this.#withoutMetadata.inc(Math.min(withoutMetadata, written.samples + written.histograms))
     } catch (thrown) {
-      return this.#failed(thrown, true)
+      return this.#failed(thrown, 'v2')
     }
     if (more > 0) problems.push(`and ${more} more`)
     if (problems.length === 0) return { status: 204, message: '', retryAfterSeconds: 0, written }
     return { status: 400, message: problems.join('\n'), lateRefusal, retryAfterSeconds: 0, written }
   }
 
-  #failed(thrown: unknown, second: boolean): WriteOutcome {
+  #failed(thrown: unknown, version: 'v1' | 'v2'): WriteOutcome {
     const known = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
     this.#options.logger.error({ err: messageOf(thrown) }, 'Error while storing a remote write request')
     return {
       status: known ? 503 : 500,
       message: messageOf(thrown),
       retryAfterSeconds: known ? 5 : 0,
-      written: second ? nothing : null,
+      written: version === 'v2' ? nothing : null,
     }
   }
 

@@ -345,7 +345,7 @@ export class TargetScrape {
       this.#format = {
         contentType,
         fallback,
-        format: formatOf(contentType, fallback, this.#deps.features.openMetrics2),
+        format: formatOf(contentType, fallback, { hasOpenMetrics2: this.#deps.features.openMetrics2 }),
       }
     return this.#format.format
   }

@@ -221,14 +221,14 @@ export class Roles {
     await this.#remoteRead.apply(config.remoteRead, config.global.externalLabels)
     await this.#assign(assignAlerting, config.alerting)
     this.#notifyDiscovery.apply(new Map(config.alertmanagers.map(({ key, discovery }) => [key, discovery])))
-    await this.follow(loaded, true)
+    await this.follow(loaded, { all: true })
   }
 
   /**
    * Applies only rule groups and jobs, without interrupting unchanged ones.
    * @param all makes discovery report the targets of unchanged jobs again too.
    */
-  async follow(loaded: Loaded, all = false): Promise<void> {
+  async follow(loaded: Loaded, { all = false } = {}): Promise<void> {
     const { config, groups } = loaded
     const { evaluationIntervalMs: intervalMs, ruleQueryOffsetMs: queryOffsetMs, externalLabels } = config.global
     await this.#assign(assignGroups, { groups, intervalMs, queryOffsetMs, externalLabels })
@@ -238,7 +238,7 @@ export class Roles {
     )
     this.#scrapeDiscovery.apply(
       new Map(config.scrapeJobs.map(({ options, discovery }) => [options.jobName, discovery])),
-      all,
+      { all },
     )
     this.#loaded = loaded
   }

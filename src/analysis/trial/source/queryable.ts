@@ -60,7 +60,11 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
      */
     async leaves(stage, query, read) {
       const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries[]>): Promise<FlatSeries[][]> =>
-        Promise.all(stage.leaves.map(async (leaf) => (await Promise.all(selectorsOf(leaf, false).map(readOne))).flat()))
+        Promise.all(
+          stage.leaves.map(async (leaf) =>
+            (await Promise.all(selectorsOf(leaf, { isPlain: false }).map(readOne))).flat(),
+          ),
+        )
 
       if (query.bucket?.isComparison === true) {
         const flat = await readAll((selector) => readFlat(selector, read.signal))

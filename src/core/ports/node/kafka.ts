@@ -86,7 +86,7 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
       })
       return null
     } catch (thrown) {
-      return failureOf(thrown, isProducing)
+      return failureOf(thrown, { isProducing })
     }
   }
 
@@ -101,7 +101,9 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
 
   return {
     async send(key, records) {
-      const aborted = new Promise<KafkaFailure>((resolve) => (abort = () => resolve(failureOf(closedError(), false))))
+      const aborted = new Promise<KafkaFailure>(
+        (resolve) => (abort = () => resolve(failureOf(closedError(), { isProducing: false }))),
+      )
       const failure = await Promise.race([attempt(key, records), aborted])
       if (failure !== null) disconnect()
       return failure
@@ -125,7 +127,7 @@ function addressesOf(brokers: readonly string[]): Broker[] {
 }
 
 /** @param isProducing false for errors before the batch was sent, which are never its fault */
-function failureOf(thrown: unknown, isProducing: boolean): KafkaFailure {
+function failureOf(thrown: unknown, { isProducing }: Readonly<{ isProducing: boolean }>): KafkaFailure {
   const causes = rootCauses(thrown)
   const message = [...new Set(causes.map(messageOf))].join('; ')
   const refusals = causes.flatMap((cause) => (cause instanceof Error && 'apiId' in cause ? [String(cause.apiId)] : []))

@@ -38,7 +38,7 @@ export function lockFile(path: string): DiskLock {
   if (sqlite === undefined)
     throw new PromhiveError('INTERNAL', `cannot lock ${path}: needs Node 22.13 or newer`, { path })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const before = identity(path, true)
+    const before = identity(path, { create: true })
     let database: Sqlite.DatabaseSync
     try {
       database = takePosixLock(sqlite, path)
@@ -51,7 +51,7 @@ export function lockFile(path: string): DiskLock {
       if (code === sqliteBusy) throw heldBy(path, holder(path, 'POSIX'))
       throw new PromhiveError('INTERNAL', `cannot lock ${path}: ${messageOf(thrown)}`, { path }, thrown)
     }
-    if (identity(path, false) !== before) {
+    if (identity(path, { create: false }) !== before) {
       database.close() // its owner has released and removed it meanwhile
       continue
     }
@@ -155,7 +155,7 @@ async function doLockKindsConflict(sqlite: typeof Sqlite, path: string): Promise
 }
 
 /** Device, number and creation time of the file; '' if there is none. */
-function identity(path: string, create: boolean): string {
+function identity(path: string, { create }: Readonly<{ create: boolean }>): string {
   try {
     if (create) fs.closeSync(fs.openSync(path, 'wx'))
   } catch (thrown) {

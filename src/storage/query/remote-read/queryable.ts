@@ -11,7 +11,10 @@ import type { RemoteRead } from './reader.ts'
  * The selectors to request for a leaf: its own, and one for the native histograms that it shows as classic ones.
  * @param isPlain whether the query has plain leaves, whose native histograms some nodes would return unconverted.
  */
-export function selectorsOf(leaf: LeavesRequest['leaves'][number], isPlain: boolean): AskedQuery[] {
+export function selectorsOf(
+  leaf: LeavesRequest['leaves'][number],
+  { isPlain }: Readonly<{ isPlain: boolean }>,
+): AskedQuery[] {
   const { matchers, startMs, endMs, features } = leaf
   const own = { matchers, startMs, endMs, ...hintsOf(leaf) }
   const native = features.nativeAsClassic === true && !isPlain ? nativeMatchers(matchers) : null
@@ -26,7 +29,7 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     async leaves(stage, query, read) {
       if (!remote.isOn) return inner.leaves(stage, query, read)
 
-      const wanted = stage.leaves.map((leaf) => selectorsOf(leaf, query.plainLeaves === true))
+      const wanted = stage.leaves.map((leaf) => selectorsOf(leaf, { isPlain: query.plainLeaves === true }))
       const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
       read.note({ warnings })
 

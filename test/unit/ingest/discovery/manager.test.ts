@@ -323,7 +323,7 @@ it('drops the pending update of a removed set', async () => {
   bench.network.serve('sd:1', () => answer('x:1'))
   apply({ a: [web('sd:1')] })
   await bench.clock.advance(90)
-  manager.apply(new Map(), false)
+  manager.apply(new Map(), { all: false })
   expect(updates('a')).toHaveLength(1)
   expect(await bench.metric('prometheus_sd_discovered_targets', 'scrape', 'a')).toBeUndefined()
 })

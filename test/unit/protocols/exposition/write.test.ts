@@ -121,7 +121,7 @@ describe('negotiation', () => {
   it('OpenMetrics 2.0 is read where the feature is on', () => {
     for (const version of ['2.0.0', '"2.0.0-rc"']) {
       const contentType = `application/openmetrics-text; version=${version}; charset=utf-8`
-      expect(formatOf(contentType, '', true)).toBe('openmetrics2')
+      expect(formatOf(contentType, '', { hasOpenMetrics2: true })).toBe('openmetrics2')
       expect(formatOf(contentType, 'PrometheusText0.0.4')).toBe('text')
       expect(() => formatOf(contentType, '')).toThrow('but the openmetrics2 feature flag is not enabled')
     }

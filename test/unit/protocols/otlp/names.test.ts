@@ -56,7 +56,7 @@ it('makes names of labels', () => {
 })
 
 it('names units', () => {
-  expect(['s', 'By/s', '{x}', '1', 'KiBy', '°C'].map((unit) => unitName(unit, true))).toEqual([
+  expect(['s', 'By/s', '{x}', '1', 'KiBy', '°C'].map((unit) => unitName(unit, 'escaped'))).toEqual([
     'seconds',
     'bytes_per_second',
     '',

@@ -32,7 +32,7 @@ export interface ConnectionOwner {
   readonly dial: Dial
   readonly limits: ConnectionLimits
   /** Called when a connection has finished a request. */
-  release(connection: Connection, usable: boolean): void
+  release(connection: Connection, state: 'usable' | 'unusable'): void
   /** Called when an idle connection was closed. */
   forget(connection: Connection): void
   /** Sends a request again on a new connection. */
@@ -138,14 +138,14 @@ export class Connection {
       exchange.repeatable &&
       isConnectionClosed(why)
     ) {
-      this.#pool.release(this, false)
+      this.#pool.release(this, 'unusable')
       return this.#pool.retry(exchange)
     }
 
     deadline.onOver = null
     reader.body.clear()
     if (reader.hasHead) reader.packed.free()
-    this.#pool.release(this, false)
+    this.#pool.release(this, 'unusable')
     // A timeout or cancellation before the headers is passed on as it is. Other errors carry the status, or 0.
     exchange.reject(
       deadline.over === why && !reader.hasHead ? why : new ExchangeError(why, reader.hasHead ? reader.status : 0),
@@ -234,7 +234,7 @@ export class Connection {
   }
 
   #release(exchange: Exchange, response: RawResponse, usable: boolean): void {
-    this.#pool.release(this, usable)
+    this.#pool.release(this, usable ? 'usable' : 'unusable')
     exchange.resolve(response)
   }
 }

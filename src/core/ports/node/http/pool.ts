@@ -71,7 +71,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
         repeated: false,
       }
       deadline.onOver = (why) => exchange.connection?.fail(why)
-      if (beforeSend === undefined) this.#start(exchange, true)
+      if (beforeSend === undefined) this.#start(exchange, { mayUseIdle: true })
       else this.#startOn(new Connection(this, exchange), exchange)
     })
   }
@@ -100,9 +100,9 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     }
   }
 
-  release(connection: Connection, usable: boolean): void {
+  release(connection: Connection, state: 'usable' | 'unusable'): void {
     this.#busy.delete(connection)
-    if (this.#closed !== null || !usable || this.#idleCount >= idleMax) connection.destroy()
+    if (this.#closed !== null || state === 'unusable' || this.#idleCount >= idleMax) connection.destroy()
     else this.#keep(connection)
     this.#finish()
   }
@@ -119,7 +119,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   }
 
   retry(exchange: Exchange): void {
-    this.#start(exchange, false)
+    this.#start(exchange, { mayUseIdle: false })
   }
 
   share(first: Connection, socket: TLSSocket, exchange: Exchange): void {
@@ -152,7 +152,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     if (this.#busy.size === 0) this.#closed?.resolve()
   }
 
-  #start(exchange: Exchange, mayUseIdle: boolean): void {
+  #start(exchange: Exchange, { mayUseIdle }: Readonly<{ mayUseIdle: boolean }>): void {
     const shared = exchange.route.layers?.http2 === true ? this.#sharedFor(exchange.route) : null
     if (shared !== null) return shared.start(exchange)
     const connection = (mayUseIdle ? this.#takeIdle(exchange.route) : null) ?? new Connection(this, exchange)

@@ -61,7 +61,7 @@ export class NameServers {
   }
 
   async #askOne(server: Address, question: DnsQuestion, timeoutMs: number): Promise<readonly DnsRecord[] | null> {
-    const send = (transport: Transport, withEdns: boolean): Promise<DnsResponse> => {
+    const send = (transport: Transport, { withEdns }: Readonly<{ withEdns: boolean }>): Promise<DnsResponse> => {
       const { promise, resolve, reject } = Promise.withResolvers<DnsResponse>()
       const receive = (message: Buffer): void => {
         const response = decodeResponse(message, question)
@@ -79,14 +79,14 @@ export class NameServers {
         close()
       })
     }
-    const sent = [send(this.#transport, true)]
+    const sent = [send(this.#transport, { withEdns: true })]
     // Some networks drop EDNS or fragmented datagrams, so the second attempt also uses TCP, which needs neither for a
     // complete response
-    if (timeoutMs > this.#timeoutMs) sent.push(send(overTcp, false))
+    if (timeoutMs > this.#timeoutMs) sent.push(send(overTcp, { withEdns: false }))
     let response = await Promise.any(sent).catch(() => sent[0]!)
     const knowsEdns = response.code !== codes.formatError && response.code !== codes.notImplemented
-    if (!knowsEdns) response = await send(this.#transport, false)
-    if (response.isTruncated) response = await send(overTcp, knowsEdns)
+    if (!knowsEdns) response = await send(this.#transport, { withEdns: false })
+    if (response.isTruncated) response = await send(overTcp, { withEdns: knowsEdns })
     if (response.code === codes.noSuchName) return null
     if (response.code === codes.success && !response.isTruncated) return response.records
     const why = response.isTruncated
