@@ -118,7 +118,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
 
   // `openShards` applies records to the entries of `shards`, and decides when each is cut and saved
   const metrics = new MetricsRegistry()
-  const recent = new RecentSamples(head, clock, setup.hive !== undefined)
+  const recent = new RecentSamples(head, clock, { isInHive: setup.hive !== undefined })
   const openShards = new WorkerShards({
     ...commonDeps,
     head,

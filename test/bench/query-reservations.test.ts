@@ -38,7 +38,7 @@ beforeAll(() => {
       `user-${i}`,
     ])
     const one = head.series(bytes, 0, bytes.length, 0)
-    head.append(one, Float64Array.of(0), new Uint32Array(Float64Array.of(i).buffer), 0, true)
+    head.append(one, Float64Array.of(0), new Uint32Array(Float64Array.of(i).buffer), 0)
     // Strings of label values belong to a cache, not to the first query
     head.labels(one)
   }

@@ -112,7 +112,10 @@ for (const program of new Set([prometheus, prometheus3]))
 
 it.skipIf(missingPrograms(prometheus3))('Prometheus 3 reads blocks with XOR2 chunks', async () => {
   const { dataDirectory } = newHome()
-  const packed = rows.map((row) => ({ ...row, chunks: joinChunks(xorChunks(row.samples), undefined, true, 'xor2') }))
+  const packed = rows.map((row) => ({
+    ...row,
+    chunks: joinChunks(xorChunks(row.samples), { packAll: true, floats: 'xor2' }),
+  }))
   expect(packed[0]!.chunks[0]!.encoding).toBe(chunkEncoding.xor2)
   writeBlock(disk, dataDirectory, packed)
   await expectInPrometheus(prometheus3, dataDirectory)

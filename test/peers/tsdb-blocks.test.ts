@@ -173,7 +173,7 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
     const plain = write('plain', series('m', xorChunks))
     const packed = write(
       'packed',
-      series('m', (samples) => joinChunks(xorChunks(samples), 120, true)),
+      series('m', (samples) => joinChunks(xorChunks(samples), { perChunk: 120, packAll: true })),
     )
     const dump = theirDump(packed.path)
     expect(dump.length).toBe(2800)

@@ -430,7 +430,7 @@ export class RemoteWrite implements Backlog {
   }
 
   /** Never rejects. */
-  async #saveAndKeep(isEnding = false): Promise<void> {
+  async #saveAndKeep({ isEnding = false } = {}): Promise<void> {
     try {
       await this.#save(isEnding)
       if (!isEnding) await this.#keep()
@@ -580,7 +580,7 @@ export class RemoteWrite implements Backlog {
           await endpoint.stop(deadlineMs)
         }),
       )
-      await this.#saveAndKeep(true)
+      await this.#saveAndKeep({ isEnding: true })
       this.#file.close()
       await Promise.all(this.#running.map(({ client }) => client.close()))
     })

@@ -84,7 +84,9 @@ const allSeries = (jobs) =>
 
 /** Promhive joins the chunks of two hours when it cuts a block, and again when it compacts. */
 function joined(chunks) {
-  return joinChunks(chunks.flatMap((_, i) => (i % 2 === 0 ? joinChunks(chunks.slice(i, i + 2), undefined, true) : [])))
+  return joinChunks(
+    chunks.flatMap((_, i) => (i % 2 === 0 ? joinChunks(chunks.slice(i, i + 2), { packAll: true }) : [])),
+  )
 }
 
 /** @param isPromhive writes a block for each shard, with joined chunks. */

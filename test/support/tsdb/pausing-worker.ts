@@ -82,7 +82,7 @@ export class PausingWorker {
 
   append(head: Head, labels: LabelSet, timeMs: number): void {
     const bits = new Uint32Array(Float64Array.of(valueOf(labels, timeMs)).buffer)
-    head.append(this.seriesOf(head, labels), Float64Array.of(timeMs), bits, 0, true)
+    head.append(this.seriesOf(head, labels), Float64Array.of(timeMs), bits, 0)
     head.views.advance()
   }
 

@@ -64,7 +64,7 @@ it('series that a new replica does not know are announced again', async () => {
 })
 
 it('a ref that was released gets no other series while records of the first one may still arrive', () => {
-  const outbox = newOutbox(0, true)
+  const outbox = newOutbox(0, { keepsSeries: true })
   const takeAt = (nowMs) => takeRef(outbox, { monotonicMs: () => nowMs })
   expect([takeAt(0), takeAt(0)]).toEqual([0, 1])
   giveBackRefs(outbox, [0, 1], 1_000)

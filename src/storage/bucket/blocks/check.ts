@@ -43,16 +43,16 @@ export async function checkBlock(
     if (!last.hasPassed && ageMs < startMsMax + sizeBytes / bytesPerMsMin) return { kind: 'unknown' }
   }
   /** False if the block is gone: a file that is written after its removal would look like an abandoned upload. */
-  const record = async (hasPassed: boolean): Promise<boolean> => {
+  const record = async ({ hasPassed }: Readonly<{ hasPassed: boolean }>): Promise<boolean> => {
     if (await lacksDescription(bucket, ulid)) return false
     // A full bucket must not hold up the expiry of what it has
     if (isOwn) await writeRecord(bucket, key, { startedMs, hasPassed }).catch(() => {})
     return true
   }
-  if (!(await record(false))) return { kind: 'unknown' }
+  if (!(await record({ hasPassed: false }))) return { kind: 'unknown' }
   // The bytes may have changed on their way here, so damage is confirmed by a second download
   const damage = (await findDamage(bucket, block)) && (await findDamage(bucket, block))
-  if (!(await record(damage === null))) return { kind: 'unknown' }
+  if (!(await record({ hasPassed: damage === null }))) return { kind: 'unknown' }
   if (damage === null) return { kind: 'intact', checkedMs: startedMs }
   await markAsDamaged(bucket, ulid, damage, clock.nowMs())
   return { kind: 'damaged' }

@@ -45,7 +45,7 @@ export class GuardedBucket implements Bucket {
   async *list(...args: Parameters<Bucket['list']>): AsyncIterable<readonly BucketObject[]> {
     const pages = this.#bucket.list(...args)[Symbol.asyncIterator]()
     for (;;) {
-      const page = await this.#request('list', () => pages.next(), true)
+      const page = await this.#request('list', () => pages.next(), { isAlwaysSent: true })
       if (page.done === true) return
       yield page.value
     }
@@ -70,7 +70,7 @@ export class GuardedBucket implements Bucket {
     return this.#bucket.close()
   }
 
-  async #request<T>(operation: OperationName, send: () => Promise<T>, isAlwaysSent = false): Promise<T> {
+  async #request<T>(operation: OperationName, send: () => Promise<T>, { isAlwaysSent = false } = {}): Promise<T> {
     const trouble = this.#trouble
     if (!isAlwaysSent && trouble !== null && this.#clock.monotonicMs() - trouble.atMs < failFastMs) throw trouble.thrown
     this.traffic.requests[operation]++

@@ -147,7 +147,7 @@ function separatePasses(
     return passOf({ ...selector, ...rangeOfSteps(leaf, from, to) }, own, omitted, deps)
   }
   return Promise.all([
-    passOf(selector, others, new Uint8Array(steps.length), deps, false),
+    passOf(selector, others, new Uint8Array(steps.length), deps, { hasLocal: false }),
     ...stepRanges(leaf, steps).map(ownPass),
   ])
 }
@@ -158,7 +158,7 @@ async function passOf(
   sources: readonly Source[],
   omitted: Uint8Array,
   { reading, storage, budget, rawSamplesMax }: LeafDependencies,
-  hasLocal = true,
+  { hasLocal = true } = {},
 ): Promise<Pass> {
   const select = (one: HistorySelector): Promise<Selection> =>
     reading.select(one, sources, (bytes) => budget.expect(bytes))

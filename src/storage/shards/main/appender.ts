@@ -161,11 +161,11 @@ export class LogAppender implements Appender {
     const ref = handle >>> this.#shardBits
     outbox.builder.release(ref)
     outbox.released.push(ref)
-    this.#sender.schedule(true)
+    this.#sender.schedule('linger')
   }
 
   append(batch: SampleBatch): Promise<AppendResult> {
-    return this.#append(batch, false)
+    return this.#append(batch, 'now')
   }
 
   /**
@@ -178,7 +178,7 @@ export class LogAppender implements Appender {
       // Of scraped series, only the server's own metrics are exempt from the series limits by default
       open: (labels, isExempt) => this.open(labels, isExempt ?? isOwnMetric(labels)),
       openBytes: (labels) => this.openBytes(labels, isOwnMetricBytes(labels)),
-      append: (batch) => this.#append(batch, true),
+      append: (batch) => this.#append(batch, 'linger'),
     }
   }
 
@@ -205,7 +205,7 @@ export class LogAppender implements Appender {
         if (why !== null) return this.#refuse(batch, why)
         // A transaction is a large request, which fills its records alone
         const group = batch.transaction === undefined ? this.#group : null
-        return this.#append(batch, false, this.#options.receivedBytesMax, group)
+        return this.#append(batch, 'now', this.#options.receivedBytesMax, group)
       },
     }
   }
@@ -252,7 +252,7 @@ export class LogAppender implements Appender {
       }
       pending.sealed = true
       pending.settle()
-      this.#sender.schedule(false)
+      this.#sender.schedule('now')
     })
   }
 
@@ -288,10 +288,11 @@ export class LogAppender implements Appender {
 
   #append(
     batch: SampleBatch,
-    linger: boolean,
+    when: 'linger' | 'now',
     bytesMax = this.#options.outstandingBytesMax,
     group: GroupCommit | null = null,
   ): Promise<AppendResult> {
+    const linger = when === 'linger'
     if (this.#fenced !== null) return Promise.reject(this.#fenced)
     const { refusal } = this.#options
     const outstandingBytes = this.#sender.bytes + this.#acks.bytes
@@ -308,7 +309,7 @@ export class LogAppender implements Appender {
       this.#distribute(this.limits.withoutRefused(batch, pending), pending)
       pending.sealed = true
       pending.settle()
-      this.#sender.schedule(linger)
+      this.#sender.schedule(when)
     })
     return group?.add(appending) ?? appending
   }

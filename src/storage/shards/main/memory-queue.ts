@@ -249,7 +249,7 @@ export class MemoryQueue {
    * Grants memory to waiting queries in their order. Only small ones may pass a query that has to go on waiting.
    * @param isCheck whether the periodic check calls this.
    */
-  #admit(isCheck = false): void {
+  #admit({ isCheck = false } = {}): void {
     if (this.#isPaused) return
     let isBlocked = false
     for (const waiter of this.#waiting.slice()) {
@@ -274,7 +274,7 @@ export class MemoryQueue {
       const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
       if (this.#waiting.length > 0 && !this.#isPaused)
         for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
-      this.#admit(true)
+      this.#admit({ isCheck: true })
     })
   }
 

@@ -62,7 +62,7 @@ export class RecordSender {
     this.#outOfOrderWindowMs = outOfOrderWindowMs
     this.sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
     this.#outboxes = Array.from({ length: powerOfTwoBelow(options.shards) }, (_, shard) =>
-      newOutbox(shard, options.resendsFrom !== undefined, options.recordBytesMax),
+      newOutbox(shard, { keepsSeries: options.resendsFrom !== undefined }, options.recordBytesMax),
     )
     for (const outbox of this.#outboxes) {
       outbox.releasedAt = outbox.sequence = options.sequenceFrom ?? 0
@@ -91,7 +91,7 @@ export class RecordSender {
     for (const { bytes } of outbox.queue) this.bytes += bytes.length
     this.#outboxes.push(outbox)
     this.#acks.addShard(outbox)
-    this.schedule(false)
+    this.schedule('now')
     return outbox.queue[0]?.sequence ?? outbox.sequence + 1
   }
 
@@ -170,7 +170,8 @@ export class RecordSender {
   }
 
   /** Sends the due records in a microtask or, with `linger`, all records when the time for lingering ends. */
-  schedule(linger: boolean): void {
+  schedule(when: 'linger' | 'now'): void {
+    const linger = when === 'linger'
     if (linger && !this.#isLingering) {
       this.#isLingering = true
       this.#options.clock.after(untilMark(this.#options.clock, this.#options.lingerMs), () => {
@@ -194,7 +195,7 @@ export class RecordSender {
   /** Ends the wait of a group commit (group-commit.ts): sends the records with samples that are not from scrapes. */
   sendReceived(): void {
     for (const outbox of this.#outboxes) outbox.isDue ||= outbox.parts.some(({ owner }) => !owner.lingers)
-    this.schedule(false)
+    this.schedule('now')
   }
 
   #flushAll(): void {

@@ -90,7 +90,11 @@ export interface ShardOutbox {
 }
 
 /** @param keepsSeries whether open series may have to be announced again. */
-export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = Infinity): ShardOutbox {
+export function newOutbox(
+  shard: number,
+  { keepsSeries }: Readonly<{ keepsSeries: boolean }>,
+  recordBytesMax = Infinity,
+): ShardOutbox {
   return {
     shard,
     // Released refs have four bytes each, and may take a quarter of a record
@@ -144,7 +148,7 @@ export function childOutbox(
   const open = parent.open!.split(parent.shard, child, modulus)
   const unfinished = [...parent.unfinished]
   return {
-    ...newOutbox(child, true, recordBytesMax),
+    ...newOutbox(child, { keepsSeries: true }, recordBytesMax),
     sequence,
     unusedRefs,
     freeRefs,

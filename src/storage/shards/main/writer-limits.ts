@@ -134,10 +134,10 @@ export class WriterLimits {
     const isKept = ({ handle }: Readonly<{ handle: SeriesHandle }>): boolean => !this.isRefused(handle)
     if (first === length && histograms.every(isKept) && exemplars.every(isKept)) return batch
     const nowMs = this.#clock.nowMs()
-    const count = (handle: SeriesHandle, timeMs: number, isHistogram: boolean): void => {
+    const count = (handle: SeriesHandle, timeMs: number, kind: 'histogram' | 'float'): void => {
       if (batch.zeros?.get(handle)?.has(timeMs)) return
       const refusals = this.#causes.get(-states[handle]!)
-      pending.limit(handle, refusals?.cause ?? forgottenCause, isHistogram)
+      pending.limit(handle, refusals?.cause ?? forgottenCause, kind === 'histogram')
       if (refusals === undefined) return
       refusals.samples++
       refusals.lastMs = nowMs
@@ -147,10 +147,10 @@ export class WriterLimits {
     let n = 0
     for (let i = 0; i < length; i++) {
       if (!(states[handles[i]!]! < 0)) indexes[n++] = i
-      else if (!pending.lingers || !isStaleAt(bits, i)) count(handles[i]!, batch.times?.[i] ?? batch.timeMs, false)
+      else if (!pending.lingers || !isStaleAt(bits, i)) count(handles[i]!, batch.times?.[i] ?? batch.timeMs, 'float')
     }
     for (const one of histograms)
-      if (!isKept(one) && !(pending.lingers && isStale(one.histogram.sum))) count(one.handle, one.timeMs, true)
+      if (!isKept(one) && !(pending.lingers && isStale(one.histogram.sum))) count(one.handle, one.timeMs, 'histogram')
     const kept = indexes.subarray(0, n)
     return {
       ...batch,

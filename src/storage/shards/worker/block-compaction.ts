@@ -214,7 +214,7 @@ export class BlockCompaction {
   async rewrite(ulid: string): Promise<void> {
     const { jobs } = this.#deps
     const failure = new PromhiveError('UNAVAILABLE', `cannot rewrite block ${ulid} now`)
-    if (jobs.has(ulid) || (await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), false)) !== 'done')
+    if (jobs.has(ulid) || (await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), { urgent: false })) !== 'done')
       throw failure
   }
 

@@ -341,14 +341,14 @@ export class WorkerBlocks {
       const block = this.#blocks.get(ulid)
       if (block === undefined) continue
       if (!isForeign(block.meta)) this.#manifests.expire(shardOf(block.meta), block.meta.maxTime)
-      this.remove(block, true)
+      this.remove(block, { isExpired: true })
       if (reason === 'time') this.#metrics.timeRetentions++
       else this.#metrics.sizeRetentions++
     }
   }
 
   /** Stops serving a block and deletes its files. A damaged one is set aside, unless its retention has ended. */
-  remove(block: BlockReader, isExpired = false): void {
+  remove(block: BlockReader, { isExpired = false } = {}): void {
     const { ulid } = block.meta
     if (block.isDamaged && !isExpired) return this.setAside(ulid)
     this.#forget(block)

@@ -396,7 +396,9 @@ export class HeadCuts {
   /** Writes the whole head of each shard as a block, unless it exists. Returns the names of these blocks. */
   writeHeads(directory: string, shards: readonly Shard[]): Promise<string[]> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot write heads: the storage is closing')
-    return this.#deps.jobs.promised(`heads ${directory}`, closing, this.#headSteps(directory, shards), false)
+    return this.#deps.jobs.promised(`heads ${directory}`, closing, this.#headSteps(directory, shards), {
+      urgent: false,
+    })
   }
 
   *#headSteps(directory: string, shards: readonly Shard[]): Steps<string[]> {
@@ -421,6 +423,6 @@ export class HeadCuts {
       blocks: () => this.#deps.blocks.onDisk(),
     })
     const closing = new PromhiveError('UNAVAILABLE', 'cannot write a window: the storage is closing')
-    return this.#deps.jobs.promised(`window ${window.directory}`, closing, steps, false)
+    return this.#deps.jobs.promised(`window ${window.directory}`, closing, steps, { urgent: false })
   }
 }

@@ -39,7 +39,7 @@ export class WorkerJobs {
   }
 
   /** Runs a job, before others if it is urgent. Rejects with its error, or with `closing` if it is cancelled. */
-  promised<T>(name: string, closing: Error, steps: Steps<T>, urgent = true): Promise<T> {
+  promised<T>(name: string, closing: Error, steps: Steps<T>, { urgent = true } = {}): Promise<T> {
     if (this.has(name))
       return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot start the job "${name}": it is already running`))
     const done = Promise.withResolvers<T>()

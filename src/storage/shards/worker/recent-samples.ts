@@ -45,7 +45,7 @@ export class RecentSamples {
    * @param isInHive the log of a hive doubles the appender's sequence numbers
    * (src/replication/writing/shard-writer.ts).
    */
-  constructor(head: Head, clock: Pick<Clock, 'monotonicMs'>, isInHive: boolean) {
+  constructor(head: Head, clock: Pick<Clock, 'monotonicMs'>, { isInHive }: Readonly<{ isInHive: boolean }>) {
     this.#head = head
     this.#clock = clock
     this.#sequenceStep = isInHive ? 2 : 1

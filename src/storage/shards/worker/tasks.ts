@@ -91,7 +91,7 @@ export class WorkerTasks {
       pages: 0,
       startedMs: 0,
     }
-    if (!this.#slice(task)) this.#queue(task, false)
+    if (!this.#slice(task)) this.#queue(task, 'last')
   }
 
   /**
@@ -147,9 +147,9 @@ export class WorkerTasks {
     this.#sliceEndMs = outerEndMs
   }
 
-  #queue(task: Task, first: boolean): void {
+  #queue(task: Task, position: 'first' | 'last'): void {
     const level = this.#levels[levelOf(task)]!
-    if (first) level.unshift(task)
+    if (position === 'first') level.unshift(task)
     else level.push(task)
     this.#schedule()
   }
@@ -181,7 +181,7 @@ export class WorkerTasks {
     const at = hasWork(own) ? own : this.#levels.findIndex((_, level) => hasWork(level))
     if (at === -1) return
     const task = this.#levels[at]!.shift()!
-    if (!this.#slice(task)) this.#queue(task, at >= roundRobin && levelOf(task) === at)
+    if (!this.#slice(task)) this.#queue(task, at >= roundRobin && levelOf(task) === at ? 'first' : 'last')
   }
 }
 

@@ -30,7 +30,7 @@ export function holdsFloats(encoding: number): boolean {
 
 export function sampleCount(encoding: number, chunk: Uint8Array): number {
   if (encoding === chunkEncoding.histogramSt || encoding === chunkEncoding.floatHistogramSt)
-    return histogramHeader(chunk, true).count
+    return histogramHeader(chunk, 'with start times').count
   return chunkSampleCount(chunk)
 }
 
@@ -61,13 +61,13 @@ function decodeInto(encoding: number, chunk: Uint8Array, startMs: number, endMs:
     case chunkEncoding.xor2:
       return decodeXor2(chunk, startMs, endMs, into)
     case chunkEncoding.histogram:
-      return decodeHistogram(chunk, startMs, endMs, into, false)
+      return decodeHistogram(chunk, startMs, endMs, into, 'plain')
     case chunkEncoding.histogramSt:
-      return decodeHistogram(chunk, startMs, endMs, into, true)
+      return decodeHistogram(chunk, startMs, endMs, into, 'with start times')
     case chunkEncoding.floatHistogram:
-      return decodeFloatHistogram(chunk, startMs, endMs, into, false)
+      return decodeFloatHistogram(chunk, startMs, endMs, into, 'plain')
     case chunkEncoding.floatHistogramSt:
-      return decodeFloatHistogram(chunk, startMs, endMs, into, true)
+      return decodeFloatHistogram(chunk, startMs, endMs, into, 'with start times')
     default:
       throw new PromhiveError('DECODE', `cannot decode chunk: encoding ${encoding} is unknown`, { encoding })
   }

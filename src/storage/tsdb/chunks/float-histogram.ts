@@ -18,6 +18,7 @@ import {
   histogramHeaderBytes,
   resetHint,
   staleHistogram,
+  type HistogramFormat,
 } from './histogram.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
@@ -37,16 +38,16 @@ export function decodeFloatHistogram(
   startMs: number,
   endMs: number,
   into: SampleColumns,
-  withStart: boolean,
+  format: HistogramFormat,
 ): void {
-  const header = histogramHeader(chunk, withStart)
+  const header = histogramHeader(chunk, format)
   if (header.count === 0) return
   reader.reset(chunk, histogramHeaderBytes)
   starts.reset(header.start)
   const layout = readLayout(reader)
   const positives = bucketCount(layout.positiveSpans)
   const floats = atBuckets + positives + bucketCount(layout.negativeSpans)
-  const values = new XorValues(floats, true)
+  const values = new XorValues(floats, 'reader')
   let time = 0
   let delta = 0
   for (let i = 0; i < header.count; i++) {
@@ -96,7 +97,7 @@ function copyOf(numbers: Float64Array, from: number, to: number, reused: ReusedB
 /** Writes consecutive samples that have the same layout. open-histogram.ts decides which samples may share a chunk. */
 export class FloatHistogramSamples {
   readonly writer = new BitWriter(histogramHeaderBytes)
-  #values = new XorValues(0, false)
+  #values = new XorValues(0, 'writer')
   #time = 0
   #delta = 0
 
@@ -109,7 +110,7 @@ export class FloatHistogramSamples {
     const layout = stale ? emptyLayout : layoutOf(histogram)
     putLayout(this.writer, layout)
     const positives = bucketCount(layout.positiveSpans)
-    this.#values = new XorValues(atBuckets + positives + bucketCount(layout.negativeSpans), false)
+    this.#values = new XorValues(atBuckets + positives + bucketCount(layout.negativeSpans), 'writer')
     this.#time = time
     putVarbitInt(this.writer, time)
     this.#values.putFirst(this.writer, atCount, stale ? 0 : histogram.count)
@@ -145,7 +146,7 @@ export class FloatHistogramSamples {
   }
 
   unpack(from: PackedNumbers, buckets: number, time: number): void {
-    if (this.last.length < atBuckets + buckets) this.#values = new XorValues(atBuckets + buckets, false)
+    if (this.last.length < atBuckets + buckets) this.#values = new XorValues(atBuckets + buckets, 'writer')
     this.#values.unpack(from, atBuckets + buckets)
     this.#time = time
     this.#delta = from.next()

@@ -47,19 +47,19 @@ export const staleHistogram = {
   counterReset: counterReset.unknown,
 } as const
 
-/**
- * Reads the number of samples, the reset header and the start time header.
- * @param withStart true for encodings 5 and 6.
- */
+/** Encodings 5 and 6 have start times. */
+export type HistogramFormat = 'plain' | 'with start times'
+
+/** Reads the number of samples, the reset header and the start time header. */
 export function histogramHeader(
   chunk: Uint8Array,
-  withStart: boolean,
+  format: HistogramFormat,
 ): { count: number; reset: ResetHeader; start: number } {
   if (chunk.length < histogramHeaderBytes) {
     throw new PromhiveError('DECODE', `cannot decode histogram chunk: it has ${chunk.length} bytes`)
   }
   const first = chunk[0]!
-  if (withStart)
+  if (format === 'with start times')
     return { count: ((first & 0x3f) << 8) | chunk[1]!, reset: (first & 0xc0) as ResetHeader, start: chunk[2]! }
   return { count: (first << 8) | chunk[1]!, reset: (chunk[2]! & 0xc0) as ResetHeader, start: 0 }
 }
@@ -75,7 +75,7 @@ export function resetHint(header: ResetHeader, index: number): CounterReset {
 
 const reader = new BitReader()
 const starts = new StartTimes()
-const sum = new XorValues(1, true)
+const sum = new XorValues(1, 'reader')
 /** For one call of the decoder or the encoder, unless that needs more. */
 const scratch = new Float64Array(1024)
 
@@ -88,9 +88,9 @@ export function decodeHistogram(
   startMs: number,
   endMs: number,
   into: SampleColumns,
-  withStart: boolean,
+  format: HistogramFormat,
 ): void {
-  const header = histogramHeader(chunk, withStart)
+  const header = histogramHeader(chunk, format)
   if (header.count === 0) return
   reader.reset(chunk, histogramHeaderBytes)
   starts.reset(header.start)
@@ -173,7 +173,7 @@ export class HistogramSamples {
    * How they changed with that sample. For a bucket, this is the change of its difference from the bucket before it.
    */
   #deltas = new Float64Array(0)
-  readonly #sum = new XorValues(1, false)
+  readonly #sum = new XorValues(1, 'writer')
   #time = 0
   #delta = 0
 

@@ -184,7 +184,7 @@ export class OpenHistogramChunk {
 
   /** Becomes the chunk that was packed. `from` must stand at the end of its data. */
   unpack(from: PackedNumbers, { data, bits, layout, endsStale, minTime, maxTime }: Stored): void {
-    const { count, reset } = histogramHeader(data, false)
+    const { count, reset } = histogramHeader(data, 'plain')
     this.count = count
     this.#header = reset
     this.minTime = minTime
@@ -272,7 +272,7 @@ export class OpenHistogramChunk {
       const sample = wider === null ? histogram : widen(histogram, wider.positiveSpans, wider.negativeSpans)
       this.#add(columns.times[i]!, sample, columns.startTimes?.[i] ?? 0)
     }
-    this.#header = histogramHeader(bytes, withStarts).reset
+    this.#header = histogramHeader(bytes, withStarts ? 'with start times' : 'plain').reset
   }
 
   #sameShape(histogram: Histogram): boolean {

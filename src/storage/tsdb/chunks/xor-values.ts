@@ -15,13 +15,13 @@ export class XorValues {
   readonly bits: Uint32Array
   readonly #leading: Uint8Array
   readonly #trailing: Uint8Array
-  constructor(count: number, forReading: boolean) {
+  constructor(count: number, role: 'reader' | 'writer') {
     this.numbers = new Float64Array(count)
     this.bits = new Uint32Array(this.numbers.buffer)
     this.#leading = new Uint8Array(count)
     this.#trailing = new Uint8Array(count)
     // As in Prometheus, a reader starts with the whole number as the window, and a writer without a window
-    if (!forReading) this.#leading.fill(noWindow)
+    if (role === 'writer') this.#leading.fill(noWindow)
   }
   /** Writes the first number of value i, uncompressed. */
   putFirst(writer: BitWriter, i: number, value: number): void {

@@ -54,7 +54,7 @@ export function* compactBlocks(
       // The dense encoding joins chunks itself
       yield {
         labels,
-        chunks: format === 'dense' ? chunks : joinChunks(chunks, undefined, false, floats, joinedBytesMax),
+        chunks: format === 'dense' ? chunks : joinChunks(chunks, { floats, bytesMax: joinedBytesMax }),
       }
   }
   // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to

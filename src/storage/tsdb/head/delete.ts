@@ -32,7 +32,7 @@ export function deleteSamples(head: Head, shard: number, deletion: Deletion): nu
       if (time >= deletion.startMs && time <= deletion.endMs) continue
       const histogram = kept.histograms?.[i] ?? null
       if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
-      else head.append(series, kept.times, kept.bits, i, true)
+      else head.append(series, kept.times, kept.bits, i)
     }
     // the series keeps its newest timestamp, so that deleted samples are rejected if they are sent again; the open
     // chunk ends at an earlier one, so it is closed

@@ -96,7 +96,7 @@ export class Head extends HeadIndex {
    * @param times ms. @param bits two numbers for each value, the lower half first, so that the staleness marker
    *   survives. @param isWithinBounds false: the sample is too old.
    */
-  append(series: number, times: Float64Array, bits: Uint32Array, index: number, isWithinBounds: boolean): Outcome {
+  append(series: number, times: Float64Array, bits: Uint32Array, index: number, isWithinBounds = true): Outcome {
     const { xor } = this
     const time = times[index]!
     const open = xor.counts[series]!

@@ -46,7 +46,7 @@ export class HistogramSlot {
   static of(isFloat: boolean, bytes: Uint8Array): HistogramSlot {
     const slot = new HistogramSlot()
     const chunk = OpenHistogramChunk.resume(isFloat, bytes)
-    slot.store(chunk, slotBytesFor(chunk.last()), true)
+    slot.store(chunk, slotBytesFor(chunk.last()), 'may exceed')
     return slot
   }
 
@@ -85,12 +85,12 @@ export class HistogramSlot {
   }
 
   /** Returns false, and changes nothing, if the chunk needs more than `slotBytes` and the slot may not be larger. */
-  store(chunk: OpenHistogramChunk, slotBytes: number, mayExceed: boolean): boolean {
+  store(chunk: OpenHistogramChunk, slotBytes: number, size: 'may exceed' | 'must fit'): boolean {
     packing.at = 0
     packLayout(packing, chunk.layout)
     const chunkAt = packing.at
     chunk.pack(packing)
-    if (packing.at > slotBytes && !mayExceed) return false
+    if (packing.at > slotBytes && size === 'must fit') return false
     const length = Math.max(slotBytes, packing.at)
     if (length !== this.byteLength) this.#memory = new DataView(new ArrayBuffer((this.byteLength = length)))
     copyRange(packing.view, 0, this.#memory, 0, packing.at)

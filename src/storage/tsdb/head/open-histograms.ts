@@ -44,14 +44,14 @@ export class OpenHistograms {
     let slot = this.#slots.get(series)
     if (slot === undefined) {
       this.#slots.set(series, (slot = new HistogramSlot()))
-      slot.store(OpenHistogramChunk.start(time, histogram, null), slotBytes, true)
+      slot.store(OpenHistogramChunk.start(time, histogram, null), slotBytes, 'may exceed')
     } else {
       if (this.beforeChange.size > 0) for (const notify of this.beforeChange) notify(series, slot)
       this.byteLength -= slot.byteLength
       const next = this.#extend(slot, time, histogram, slotBytes)
       if (next !== null) {
         this.#deps.onClosed(series, slot)
-        slot.store(next, slotBytes, true)
+        slot.store(next, slotBytes, 'may exceed')
       }
     }
     this.byteLength += slot.byteLength
@@ -68,7 +68,9 @@ export class OpenHistograms {
     const open = slot.load()
     const next = open.append(time, histogram)
     if (next !== open) return next
-    return slot.store(open, slotBytes, slotBytes === 0) ? null : OpenHistogramChunk.start(time, histogram, slot.load())
+    return slot.store(open, slotBytes, slotBytes === 0 ? 'may exceed' : 'must fit')
+      ? null
+      : OpenHistogramChunk.start(time, histogram, slot.load())
   }
 
   close(series: number): void {

@@ -256,7 +256,7 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
    * Returns false if the series has to be read again without summaries, because its parts overlap in time, or it has
    * more than plain floats.
    */
-  const read = (index: number, into: SampleColumns, withSummaries: boolean): boolean => {
+  const read = (index: number, into: SampleColumns, form: 'summaries' | 'samples'): boolean => {
     scratch ??= takeColumns()
     scratch.reusedBuckets = into.reusedBuckets
     let hasSummary = false
@@ -264,7 +264,7 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
     for (let entry = first[index]!, setIndex = 0, target = into; ; entry = next[entry]!, target = scratch) {
       setIndex = setOf(starts, entry, setIndex)
       const set = sets[setIndex]!
-      if (withSummaries && set.readSummary !== undefined)
+      if (form === 'summaries' && set.readSummary !== undefined)
         hasSummary = set.readSummary(entry - starts[setIndex]!, target) || hasSummary
       else set.read(entry - starts[setIndex]!, target)
       if (target === scratch) {
@@ -293,7 +293,7 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
       }
     },
     read: (index, into) => {
-      if (!isSummarized || !read(index, into, true)) read(index, into, false)
+      if (!isSummarized || !read(index, into, 'summaries')) read(index, into, 'samples')
     },
     close: () => {
       if (scratch !== null) returnColumns(scratch)

@@ -82,7 +82,7 @@ export function* importHead(
   for (let slice = 0; ; slice++) {
     // Orphans are counted only once, because they are the same in all slices
     const end = sliceMs === Infinity ? Infinity : start + (slice + 1) * sliceMs
-    gathered.openSlice(slice === 0 ? start : start + slice * sliceMs, end, slice === 0)
+    gathered.openSlice(slice === 0 ? start : start + slice * sliceMs, end, { isFirst: slice === 0 })
     // Chunks come first, because the log repeats their samples, which are recognized by their times
     for (const chunk of headChunks(source, chunkDirectory)) {
       if (chunk.outOfOrder) continue
@@ -97,7 +97,7 @@ export function* importHead(
     if (!(end <= numbers.maxTime)) break
   }
   sink.late?.()
-  gathered.openSlice(-Infinity, Infinity, true)
+  gathered.openSlice(-Infinity, Infinity, { isFirst: true })
   for (const chunk of headChunks(source, chunkDirectory)) {
     if (!chunk.outOfOrder) continue
     gathered.chunk(chunk, damages)
@@ -250,10 +250,10 @@ class Gathered implements RecordSink {
     this.#sink = sink
   }
   /** Accepts only samples in [start, end) from now on. */
-  openSlice(start: number, end: number, first: boolean): void {
+  openSlice(start: number, end: number, { isFirst }: Readonly<{ isFirst: boolean }>): void {
     this.#start = start
     this.#end = end
-    this.#first = first
+    this.#first = isFirst
     this.behindChunks = false
   }
   sample(ref: number, time: number, high: number, low: number, startTime: number): void {

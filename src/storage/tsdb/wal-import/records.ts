@@ -45,12 +45,12 @@ export function readRecord(record: Uint8Array, sink: RecordSink): number | null 
 }
 
 type Reader = (reader: RecordReader, sink: RecordSink) => void
-const integerHistograms: Reader = (reader, sink) => readHistograms(reader, sink, false)
-const floatHistograms: Reader = (reader, sink) => readHistograms(reader, sink, true)
+const integerHistograms: Reader = (reader, sink) => readHistograms(reader, sink, 'integer')
+const floatHistograms: Reader = (reader, sink) => readHistograms(reader, sink, 'float')
 const newerHistograms =
-  (isFloat: boolean): Reader =>
+  (counts: 'integer' | 'float'): Reader =>
   (reader, sink) =>
-    readNewer(reader, (ref, time, start) => giveHistogram(sink, ref, time, reader.histogram(isFloat), start))
+    readNewer(reader, (ref, time, start) => giveHistogram(sink, ref, time, reader.histogram(counts === 'float'), start))
 const readers: Readonly<Record<number, Reader>> = {
   1: readSeries,
   2: readFloats,
@@ -68,8 +68,8 @@ const readers: Readonly<Record<number, Reader>> = {
       const low = reader.u32be()
       sink.sample?.(ref, time, high, low, start)
     }),
-  12: newerHistograms(false),
-  13: newerHistograms(true),
+  12: newerHistograms('integer'),
+  13: newerHistograms('float'),
 }
 
 class RecordReader extends ByteReader {
@@ -188,8 +188,8 @@ function readNewer(reader: RecordReader, each: (ref: number, time: number, start
   }
 }
 
-function readHistograms(reader: RecordReader, sink: RecordSink, isFloat: boolean): void {
-  readRelative(reader, (ref, time) => giveHistogram(sink, ref, time, reader.histogram(isFloat), 0))
+function readHistograms(reader: RecordReader, sink: RecordSink, counts: 'integer' | 'float'): void {
+  readRelative(reader, (ref, time) => giveHistogram(sink, ref, time, reader.histogram(counts === 'float'), 0))
 }
 
 /** Passes a histogram on. Histograms with unknown schemas are skipped, as in Prometheus. */

@@ -7,7 +7,7 @@ import { SeriesCaps } from '../../../../src/storage/tsdb/head/series-caps.ts'
 function start() {
   const head = { count: 3, xor: { times: new Float64Array(3) } }
   const clock = { ms: 0, monotonicMs: () => clock.ms }
-  const recent = new RecentSamples(head, clock, false)
+  const recent = new RecentSamples(head, clock, { isInHive: false })
   let sequence = 0
   const apply = (refs, timeMs, histogramRefs = []) => {
     const histograms = histogramRefs.map((ref) => ({ ref, timeMs }))

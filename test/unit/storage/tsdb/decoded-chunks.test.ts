@@ -73,7 +73,7 @@ it.each([1, 2, 3, 4, 5, 6])('open chunks that grow, close and begin anew, seed %
     for (let k = rng.below(4); k > 0; k--) {
       const before = wanted.length > 0 ? wanted.times[wanted.length - 1]! : rng.below(100)
       wanted.push(before + (rng.chance(0.99) ? 15 : 1 + rng.below(3000)), values[rng.below(values.length)])
-      head.append(series, wanted.times, wanted.bits, wanted.length - 1, true)
+      head.append(series, wanted.times, wanted.bits, wanted.length - 1)
     }
     const got = new SampleColumns(4)
     readSeries(head, series, -Infinity, Infinity, got)

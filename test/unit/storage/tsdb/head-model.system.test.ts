@@ -72,8 +72,7 @@ class Twins {
     const bits = new Uint32Array(values.buffer)
     for (let i = 0; i < times.length; i++) {
       if (inRuns) i = this.head.appendRun(series, times, bits, i, times.length)
-      if (i < times.length && this.head.append(series, times, bits, i, true) !== outcome.appended)
-        throw new Error('refused')
+      if (i < times.length && this.head.append(series, times, bits, i) !== outcome.appended) throw new Error('refused')
     }
   }
 

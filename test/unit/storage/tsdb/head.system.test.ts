@@ -112,8 +112,8 @@ describe('head', () => {
           const end = Math.min(length, i + 1 + rng.below(30))
           const reached = runs.appendRun(series, times, bits, i, end)
           const to = reached > i ? reached : i + 1
-          if (reached === i) expect(runs.append(series, times, bits, i, true)).toBe(outcome.appended)
-          for (; i < to; i++) expect(one.append(series, times, bits, i, true)).toBe(outcome.appended)
+          if (reached === i) expect(runs.append(series, times, bits, i)).toBe(outcome.appended)
+          for (; i < to; i++) expect(one.append(series, times, bits, i)).toBe(outcome.appended)
           expect(runs.openChunk(series)).toEqual(one.openChunk(series))
         }
         const a = new SampleColumns()
@@ -164,11 +164,9 @@ describe('head', () => {
       for (let i = 0; i < length;) {
         const reached = across.appendAcross(seriesByRef, { refs, times, bits, length }, i)
         taken += reached - i
-        for (; i < reached; i++)
-          expect(one.append(seriesByRef[refs[i]!]! - 1, times, bits, i, true)).toBe(outcome.appended)
+        for (; i < reached; i++) expect(one.append(seriesByRef[refs[i]!]! - 1, times, bits, i)).toBe(outcome.appended)
         const series = (seriesByRef[refs[i]!] ?? 0) - 1
-        if (series >= 0)
-          expect(across.append(series, times, bits, i, true)).toBe(one.append(series, times, bits, i, true))
+        if (series >= 0) expect(across.append(series, times, bits, i)).toBe(one.append(series, times, bits, i))
         i++
       }
       // as when a block is cut

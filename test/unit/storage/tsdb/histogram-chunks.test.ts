@@ -62,7 +62,7 @@ for (const isFloat of [false, true]) {
               expect(sampleCount(chunk.encoding, chunk.bytes())).toBe(columns.length)
               expect(chunk.byteLength).toBe(chunk.bytes().length)
               expect([chunk.minTime, chunk.maxTime]).toEqual([columns.times[0], columns.times[columns.length - 1]])
-              const gauge = histogramHeader(chunk.bytes(), false).reset === resetHeader.gauge
+              const gauge = histogramHeader(chunk.bytes(), 'plain').reset === resetHeader.gauge
               for (let i = 0; i < columns.length; i++) {
                 const histogram = columns.histograms![i]!
                 found.push(essence(histogram))
@@ -132,14 +132,14 @@ for (const isFloat of [false, true]) {
         const open = OpenHistogramChunk.start(0, first, null)
         const next = open.append(1, { ...first, ...change })
         expect(next !== open, why).toBe(cut)
-        if (header !== undefined) expect(histogramHeader(next.bytes(), false).reset, why).toBe(header)
+        if (header !== undefined) expect(histogramHeader(next.bytes(), 'plain').reset, why).toBe(header)
       }
     })
 
     it('know the chunk before when one is cut by size', () => {
       const before = OpenHistogramChunk.start(0, simple({ isFloat }), null)
       const header = (change: Partial<Histogram>): number =>
-        histogramHeader(OpenHistogramChunk.start(1, simple({ isFloat, ...change }), before).bytes(), false).reset
+        histogramHeader(OpenHistogramChunk.start(1, simple({ isFloat, ...change }), before).bytes(), 'plain').reset
       expect(header({})).toBe(resetHeader.notReset)
       expect(header({ count: 3 })).toBe(resetHeader.reset)
       expect(header({ schema: 2 })).toBe(isFloat ? resetHeader.notReset : resetHeader.unknown)

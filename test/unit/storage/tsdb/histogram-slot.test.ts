@@ -82,7 +82,7 @@ it.each(Object.keys(kinds).flatMap((kind) => sizes.map((size) => [kind, ...size]
     const contentOf = (slot: HistogramSlot) => JSON.stringify(slot) + Buffer.from(slot.data()).toString('hex')
     let time = 1.7e12
     let chunk = OpenHistogramChunk.start(time, first, null)
-    for (const slot of [fast, general]) slot.store(chunk, slotBytesFor(first), true)
+    for (const slot of [fast, general]) slot.store(chunk, slotBytesFor(first), 'may exceed')
     let inPlace = 0
     for (const histogram of samplesFrom(first, step, rng)) {
       time += 15_000 + rng.below(20)
@@ -94,10 +94,10 @@ it.each(Object.keys(kinds).flatMap((kind) => sizes.map((size) => [kind, ...size]
       if (
         chunk.isFloat !== isFloatChunk(histogram) ||
         chunk.append(time, histogram) !== chunk ||
-        !general.store(chunk, bytes, false)
+        !general.store(chunk, bytes, 'must fit')
       )
-        general.store((chunk = OpenHistogramChunk.start(time, histogram, null)), bytes, true)
-      if (!isAppended) fast.store(chunk, bytes, true)
+        general.store((chunk = OpenHistogramChunk.start(time, histogram, null)), bytes, 'may exceed')
+      if (!isAppended) fast.store(chunk, bytes, 'may exceed')
       expect(contentOf(fast)).toBe(contentOf(general))
       expect(Buffer.compare(fast.load().bytes(), chunk.bytes())).toBe(0)
     }

@@ -23,7 +23,7 @@ it.each([undefined, ['n']])('a repeated selector finds new series and no removed
     })
     return Array.from({ length: set.length }, (_, i) => labelValue(set.labels(i), 'n'))
   }
-  const append = (series: number) => head.append(series, Float64Array.of(5), Uint32Array.of(0, 0), 0, true)
+  const append = (series: number) => head.append(series, Float64Array.of(5), Uint32Array.of(0, 0), 0)
   append(add(1, 30))
   append(add(2, 10))
   expect([found(), found()]).toEqual([

@@ -81,13 +81,13 @@ describe('joined chunks', () => {
   it('large ones are left alone, or joined up to four kibibytes if they are packed anyway', () => {
     const chunks = [0, 1, 2, 3, 4].map((k) => chunk(k * 120, 120, noise))
     const countsOf = (packAll: boolean): number[] =>
-      joinChunks(chunks, 240, packAll).map(({ bytes }) => chunkSampleCount(bytes))
+      joinChunks(chunks, { perChunk: 240, packAll }).map(({ bytes }) => chunkSampleCount(bytes))
     expect([countsOf(false), countsOf(true)]).toEqual([[120, 120, 120, 120, 120], [480, 120]]) // prettier-ignore
   })
 
   it.each(rows)('%s', (_, chunks, perChunk, counts) => {
     for (const packAll of [false, true]) {
-      const joined = joinChunks(chunks, perChunk, packAll)
+      const joined = joinChunks(chunks, { perChunk, packAll })
       expect(joined.map(({ bytes }) => chunkSampleCount(bytes))).toEqual(counts)
       const plain = (list: ChunkData[]): ChunkData[] =>
         list.filter(({ bytes, encoding }) => bytes.length > 2 && encoding === chunkEncoding.xor)

@@ -54,7 +54,7 @@ it.each([usualBytes, 64 << 10, 0])(
       if (inHead.delete(n)) return head.removeSeries(new Set([known.series]))
       const bytes = labelBytes(labelsOf(n))
       const series = head.series(bytes, 0, bytes.length, 0, head.seriesCreated)
-      head.append(series, Float64Array.of(50), new Uint32Array(Float64Array.of(n).buffer), 0, true)
+      head.append(series, Float64Array.of(50), new Uint32Array(Float64Array.of(n).buffer), 0)
       inHead.set(n, { n, timeMs: 50, series })
     }
     const moveToOtherShard = (n) => inHead.has(n) && (head.shards[inHead.get(n).series] ^= 1)

@@ -190,7 +190,7 @@ export class ShardHints {
 
     const head = new TemporaryHead(id, this.#main, chunks, mainHead.options)
     // Lets queries hide the samples of unfinished appends
-    head.shard.recent = new RecentSamples(head.shard.head, clock, true)
+    head.shard.recent = new RecentSamples(head.shard.head, clock, { isInHive: true })
     this.#heads.push({ folder, users: 1, head })
   }
 

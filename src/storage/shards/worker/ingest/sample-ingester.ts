@@ -300,7 +300,7 @@ export class SampleIngester {
       return bounds.oldestMs < Infinity ? outcome.tooOld : refused
     if (isAgent) {
       // It keeps no late samples, but the series' newest one decides on the next, however old it is
-      if (given.histogram === null) head.append(series, batch.times, batch.bits, entry, true)
+      if (given.histogram === null) head.append(series, batch.times, batch.bits, entry)
       else head.appendHistogram(series, time, given.histogram, -Infinity)
     } else if (!head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged
     if (time <= newestMs || time < this.#shard.maxTime - receiverBoundMs) this.decide(batch, entry, decision.late)

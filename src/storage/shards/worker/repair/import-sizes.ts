@@ -91,7 +91,7 @@ function* mergedBytes(
   const parts = blocks.map(({ meta }) => ({
     ...meta,
     shard,
-    compaction: newCompaction(meta.ulid, hintsOfAdded(state, true)),
+    compaction: newCompaction(meta.ulid, hintsOfAdded(state, { isImport: true })),
   }))
   const { ulid, ...first } = parts[0]!
   const description = parts.length === 1 ? first : mergedDescription(parts)
@@ -104,10 +104,7 @@ function* mergedBytes(
       description.maxTime,
       seriesOf(state, { id, modulus }),
     )) {
-      writer.add(
-        labels,
-        parts.length === 1 ? chunks : joinChunks(chunks, undefined, false, compaction.options.floatEncoding),
-      )
+      writer.add(labels, parts.length === 1 ? chunks : joinChunks(chunks, { floats: compaction.options.floatEncoding }))
       if (++series % seriesPerStep === 0) yield
     }
     if ((yield* writer.finishing(() => description)) === null) return 0

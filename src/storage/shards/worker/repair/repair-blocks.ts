@@ -150,7 +150,7 @@ function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLo
   const taken = new Set([...blocks.of(shard.id)].flatMap((one) => one.meta.compaction.sources))
   for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
   while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
-  const hints = hintsOfAdded(state, loss.isImport === true)
+  const hints = hintsOfAdded(state, { isImport: loss.isImport === true })
   writeMeta(disk, path, {
     ...meta,
     ulid,
@@ -166,7 +166,7 @@ function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLo
  * Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are
  * about to go.
  */
-export function hintsOfAdded({ compaction }: WorkerState, isImport: boolean): string[] {
+export function hintsOfAdded({ compaction }: WorkerState, { isImport }: Readonly<{ isImport: boolean }>): string[] {
   return isImport && !compaction.options.mergeOverlapping
     ? [blockHints.outOfOrder]
     : [blockHints.outOfOrder, repairHint]

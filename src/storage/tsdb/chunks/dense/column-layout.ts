@@ -38,7 +38,7 @@ export function residueOf(term: number, { base, divisor, isSigned }: Reduction):
 
 /** @param integers at least one. */
 export function chooseLayout(integers: Float64Array): ColumnLayout {
-  const direct = layoutOfTerms(integers, false)
+  const direct = layoutOfTerms(integers, 'values')
   if (direct.divisor === 0) return direct
   const withDeltas = chooseDeltaLayout(integers)
   return variableBits(withDeltas) + widthBits + widthOf(toUnsigned(integers[0]!)) < variableBits(direct)
@@ -48,7 +48,7 @@ export function chooseLayout(integers: Float64Array): ColumnLayout {
 
 /** For integers that are known to ascend. */
 export function chooseDeltaLayout(integers: Float64Array): ColumnLayout {
-  return layoutOfTerms(deltasOf(integers), true)
+  return layoutOfTerms(deltasOf(integers), 'deltas')
 }
 
 const deltas = new Float64Array(columnLengthMax)
@@ -63,7 +63,8 @@ function variableBits({ base, divisor, codesBits }: ColumnLayout): number {
   return widthOf(toUnsigned(base)) + widthOf(divisor) + codesBits
 }
 
-function layoutOfTerms(terms: Float64Array, hasDeltas: boolean): ColumnLayout {
+function layoutOfTerms(terms: Float64Array, kind: 'values' | 'deltas'): ColumnLayout {
+  const hasDeltas = kind === 'deltas'
   let least = terms[0] ?? 0
   for (let i = 1; i < terms.length; i++) if (terms[i]! < least) least = terms[i]!
   const divisor = commonDivisor(terms, least)

@@ -228,7 +228,7 @@ it.each([
 })
 
 it.each([false, true])('an import is marked as a repair if overlapping blocks are merged: %s', (mergeOverlapping) => {
-  expect(hintsOfAdded({ compaction: { options: { mergeOverlapping } } }, true).includes(repairHint)).toBe(
+  expect(hintsOfAdded({ compaction: { options: { mergeOverlapping } } }, { isImport: true }).includes(repairHint)).toBe(
     mergeOverlapping,
   )
 })

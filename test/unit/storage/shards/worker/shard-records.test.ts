@@ -76,7 +76,7 @@ describe('publishers', () => {
 
   it('a query does not see the samples of an unfinished append', () => {
     const { shard, head, clock } = startParts()
-    shard.recent = new RecentSamples(head, clock, false)
+    shard.recent = new RecentSamples(head, clock, { isInHive: false })
     for (const record of [first, next]) applyNext(shard, record)
     expect(shard.recent.capsOf([{ publisher: 1, sequences: [1], unfinished: [] }]).get(0)).toBe(1)
   })
