@@ -83,7 +83,7 @@ function App() {
   useEffect(() => {
     if (!wantsPreferences) return
     openPreferences()
-    go(page, new URLSearchParams([...parameters].filter(([one]) => one !== 'preferences')), true)
+    go(page, new URLSearchParams([...parameters].filter(([one]) => one !== 'preferences')), { replace: true })
   }, [wantsPreferences])
 
   /** The features of this server. The navigation leaves out pages that need a missing one. */

@@ -2,7 +2,7 @@
 import { BellOff, BookOpen } from 'lucide'
 import { useState } from 'preact/hooks'
 import { Button, LinkButton } from '../design/button.tsx'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { webLink, type LabelSet } from '../text.ts'
 
 type Props = Readonly<{
@@ -14,7 +14,7 @@ type Props = Readonly<{
 export function SilenceButton({ labels, isSmall, changed }: Props) {
   // The dialog keeps the labels for which it was opened, even if those of a group change meanwhile
   const [chosen, setChosen] = useState<LabelSet | null>(null)
-  const Dialog = useLater(
+  const Dialog = useLaterIf(
     chosen !== null,
     async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog,
   )

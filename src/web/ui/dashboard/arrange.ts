@@ -66,7 +66,7 @@ function rowTreeOf(panels: readonly PanelData[]): Group {
 export function arranged(
   panels: readonly PanelData[],
   scope: Scope,
-  isEdited = false,
+  { isEdited = false } = {},
 ): Readonly<{ sections: readonly Section[]; isCut: boolean }> {
   const sections: Section[] = []
   let panelCount = 0

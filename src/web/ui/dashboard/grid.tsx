@@ -83,7 +83,10 @@ export function Panels(props: PanelsProps) {
 
   // The editor shows repeated panels once, because only the first has a place in the file
   const isEdited = toolsOf !== null
-  const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope, isEdited), [dashboard, scope, isEdited])
+  const { sections, isCut } = useMemo(
+    () => arranged(dashboard.panels, scope, { isEdited }),
+    [dashboard, scope, isEdited],
+  )
   const { marks, gaps } = usePageMarks(shown, hasMarks)
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)

@@ -5,7 +5,7 @@ import { useLater } from '../navigation/later.ts'
 /** A component whose code is loaded when it is first rendered. */
 export const later = <P extends object>(load: () => Promise<ComponentType<P>>) =>
   function Later(props: P) {
-    const Loaded = useLater(true, load)
+    const Loaded = useLater(load)
     return Loaded && <Loaded {...props} />
   }
 

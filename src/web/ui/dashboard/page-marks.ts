@@ -72,7 +72,7 @@ function selectedValues(label: string, expressions: string, marks: PageMarks): R
 
     // A pattern that might block the page selects nothing
     const pattern = `(?:${text})`
-    const regex = isQuick(pattern, lengthMax, true) ? compile(pattern) : null
+    const regex = isQuick(pattern, lengthMax, { isAnchored: true }) ? compile(pattern) : null
     return values.filter((value) => regex?.test(value))
   })
   return new Set(selected)

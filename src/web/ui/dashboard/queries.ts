@@ -5,7 +5,7 @@
 import type { PanelData, QueryData } from '../../../../protocols/http/dashboards.ts'
 import { filtered } from './variables/filters.ts'
 import { stepsOf, stepVariables } from './steps.ts'
-import { durationMs, timeOf, zoneOffsetMs } from '../time/times.ts'
+import { durationMs, timeOf, zoneOffsetMs, type RangeEdge } from '../time/times.ts'
 import { inExpression, inSettings, readable, type Scope } from './variables/variables.ts'
 
 /**
@@ -38,19 +38,17 @@ export function timeOfPanel(
   const { nowMs = page.endMs, isRelative } = page
 
   // `timeFrom` replaces the page's range by one that ends now. `timeShift` then moves either range into the past
-  const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, false)
+  const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, 'start')
   const [startMs, endMs] = ownStartMs < nowMs ? [ownStartMs, nowMs] : [page.startMs, page.endMs]
-  return { startMs: before(startMs, shift, false), endMs: before(endMs, shift, true), isRelative }
+  return { startMs: before(startMs, shift, 'start'), endMs: before(endMs, shift, 'end'), isRelative }
 }
 
 /**
- * The time that lies `distance` before `ms`, such as `1d/d`, `1h30m` or `now/w`. With `isEnd`, `/d` rounds to the end
+ * The time that lies `distance` before `ms`, such as `1d/d`, `1h30m` or `now/w`. As an `end`, `/d` rounds to the end
  * of the day.
  */
-function before(ms: number, distance: string, isEnd: boolean): number {
-  return (
-    timeOf(distance.startsWith('now') ? distance : `now-${distance}`, ms, isEnd) ?? ms - (durationMs(distance) ?? 0)
-  )
+function before(ms: number, distance: string, edge: RangeEdge): number {
+  return timeOf(distance.startsWith('now') ? distance : `now-${distance}`, ms, edge) ?? ms - (durationMs(distance) ?? 0)
 }
 
 /**

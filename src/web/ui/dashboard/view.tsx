@@ -11,7 +11,7 @@ import { Button, LinkButton } from '../design/button.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { go } from '../navigation/address.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { Previous } from '../parts/load-boundary.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 import { nowMs, whileVisible, useNow } from '../server/clock.ts'
@@ -47,7 +47,7 @@ function setParameters(values: Readonly<Record<string, string | readonly string[
     next.delete(name)
     if (value !== null) for (const one of [value].flat()) next.append(name, one)
   }
-  go('dashboard', next, false)
+  go('dashboard', next)
 }
 
 export function Dashboard({ dashboard, parameters, action, editor }: Props) {
@@ -74,7 +74,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   /** Null while loading. `held` lists the variables with their chosen values, and `scope` has them by name. */
   const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
   // The code of the variables' controls loads while their options are requested. Null until then
-  const Control = useLater(
+  const Control = useLaterIf(
     dashboard.variables.length > 0,
     async () => (await import('./variables/control.tsx')).VariableControl,
   )

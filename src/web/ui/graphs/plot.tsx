@@ -66,7 +66,7 @@ export function Plot({
   label,
 }: PlotProps) {
   const [near, setNear] = useState<Pointer | null>(null)
-  const Tooltip = useLater(true, async () => (await import('./tooltip.tsx')).Tooltip)
+  const Tooltip = useLater(async () => (await import('./tooltip.tsx')).Tooltip)
   const shown = useRef<uPlot | null>(null)
   const [at, setAt] = useState<number | null>(null)
   const place = useRef<HTMLDivElement>(null)

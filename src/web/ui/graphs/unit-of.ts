@@ -39,7 +39,7 @@ function ofName(name: string, isObserved: boolean): Unit {
   return { of: words[plain.split('_').at(-1)!] ?? '', isRate: false }
 }
 
-function unitOfPart({ name, text, type, parts }: QueryPart, isObserved = false): Unit | null {
+function unitOfPart({ name, text, type, parts }: QueryPart, { isObserved = false } = {}): Unit | null {
   if (type === 'string') return null
   if (parts.length === 0) {
     if (/^\(*[-+\d.]/.test(text)) return null
@@ -78,7 +78,7 @@ function unitOfPart({ name, text, type, parts }: QueryPart, isObserved = false):
 /** The unit of observations whose buckets are given as a rate. */
 function rateless(part: QueryPart): Unit {
   const leaf = (one: QueryPart): QueryPart => (one.parts.length === 0 ? one : leaf(one.parts.at(-1)!))
-  return unitOfPart(leaf(part), true) ?? none
+  return unitOfPart(leaf(part), { isObserved: true }) ?? none
 }
 
 /** The unit; '' if there is none or if it is unknown; `time` for seconds since 1970. */

@@ -36,8 +36,8 @@ type Props = Readonly<{
 }>
 
 export function GraphCard({ around, page, now, children, ...graph }: Props) {
-  const Graph = useLater(true, async () => (await import('./incident-graph.tsx')).IncidentGraph)
-  const Highlighted = useLater(true, async () => (await import('../parts/source-code.tsx')).Highlighted)
+  const Graph = useLater(async () => (await import('./incident-graph.tsx')).IncidentGraph)
+  const Highlighted = useLater(async () => (await import('../parts/source-code.tsx')).Highlighted)
   // If this followed the clock, the picker would offer to return to each earlier version
   const own = useMemo(() => rangeAround(around, now), [around?.startMs, around?.endMs])
   const [range, set] = useTimeRange(own, page === 'alert', page === 'alert' ? '__' : '')

@@ -25,7 +25,7 @@ export function defaultRange(parameters: URLSearchParams): TimeRange {
   const last = parameters.get('last') ?? ''
   const lastMs = readDuration(last)
   const to = parameters.get('to') ?? 'now'
-  const endMs = to.startsWith('now') ? null : timeOf(to, 0, true)
+  const endMs = to.startsWith('now') ? null : timeOf(to, 0, 'end')
   if (endMs !== null) return { from: new Date(Math.max(0, endMs - (lastMs ?? 86_400_000))).toISOString(), to }
   return {
     from: `now-${lastMs === null ? '24h' : /^\d+[smhdwy]$/.test(last) ? last : `${Math.ceil(lastMs / 1000)}s`}`,

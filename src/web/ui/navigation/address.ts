@@ -36,13 +36,13 @@ export function followOldLink(): void {
   changed.dispatchEvent(new Event('change'))
 }
 
-export function go(page: string, parameters: URLSearchParams = new URLSearchParams(), replace = false): void {
+export function go(page: string, parameters: URLSearchParams = new URLSearchParams(), { replace = false } = {}): void {
   const search = parameters.toString()
-  goTo(search === '' ? page : `${page}?${search}`, replace)
+  goTo(search === '' ? page : `${page}?${search}`, { replace })
 }
 
 /** Follows a link within this application. @param replace replaces the present entry in the browser's history. */
-export function goTo(url: string, replace = false): void {
+export function goTo(url: string, { replace = false } = {}): void {
   isTraversed = false
   if (replace) history.replaceState(null, '', url)
   else history.pushState(null, '', url)
@@ -73,7 +73,7 @@ export function useParameter(name: string, otherwise = ''): [string, (value: str
     const next = new URLSearchParams(parameters)
     if (value === otherwise) next.delete(name)
     else next.set(name, value)
-    go(page, next, true)
+    go(page, next, { replace: true })
   }
   return [parameters.get(name) ?? otherwise, set]
 }
@@ -90,7 +90,7 @@ export function useChoices(
     next.delete(name)
     for (const one of chosen.includes(value) ? chosen.filter((other) => other !== value) : [...chosen, value])
       next.append(name, one)
-    go(page, next, true)
+    go(page, next, { replace: true })
   }
   return [chosen, toggle]
 }

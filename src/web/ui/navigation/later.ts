@@ -2,8 +2,11 @@
 import { useRef } from 'preact/hooks'
 import { useLoad } from '../server/load.ts'
 
-/** The loaded part; null until it is there. */
-export function useLater<T>(isWanted: boolean, load: () => Promise<T>): T | null {
+/** Loads a part at once. Null until it is there. */
+export const useLater = <T>(load: () => Promise<T>): T | null => useLaterIf(true, load)
+
+/** Loads a part when it is first wanted. Null until it is there. */
+export function useLaterIf<T>(isWanted: boolean, load: () => Promise<T>): T | null {
   const wasWanted = useRef(false)
   wasWanted.current ||= isWanted
   const fail = () =>

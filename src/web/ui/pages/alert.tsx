@@ -16,7 +16,7 @@ import {
   incidentLink,
   inSeconds,
 } from '../incidents/incident-text.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { go, goTo, useAddress } from '../navigation/address.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
@@ -56,7 +56,7 @@ export default function AlertPage() {
   const linked = useApi<IncidentList>(linksToIncident && stored !== null ? incidentsApi : '', filter)
   // The selector also matches alerts with further labels, so the incident with the fewest labels is meant
   const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id
-  useEffect(() => void (id !== undefined && goTo(incidentLink(id), true)), [id])
+  useEffect(() => void (id !== undefined && goTo(incidentLink(id), { replace: true })), [id])
 
   if ((labels['alertname'] ?? '') === '')
     return (
@@ -99,7 +99,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const alert = siblings.filter((one) => hasLabels(labels, one.labels)).sort((a, b) => labelCount(b) - labelCount(a))[0]
   const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ labels })
   useEffect(() => {
-    if (hasExtraLabels) go('alert', new URLSearchParams(alert.labels), true)
+    if (hasExtraLabels) go('alert', new URLSearchParams(alert.labels), { replace: true })
   }, [hasExtraLabels])
 
   const now = useNow(30_000)
@@ -141,7 +141,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     sent !== undefined && (['Receiver', receiversOf(sent)] as const),
   ]
 
-  const ShortlyBefore = useLater(
+  const ShortlyBefore = useLaterIf(
     latest !== undefined,
     async () => (await import('../incidents/shortly-before.tsx')).ShortlyBefore,
   )

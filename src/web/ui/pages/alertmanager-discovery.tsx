@@ -30,7 +30,7 @@ export default function AlertmanagersPage() {
   useEffect(() => {
     // the server also has these pages for the embedded Alertmanager
     const address = isHere ? newAddress(link, 'alertmanager') : null
-    if (address !== null && /^(silences|notifications)/.test(address)) goTo(address, true)
+    if (address !== null && /^(silences|notifications)/.test(address)) goTo(address, { replace: true })
   }, [isHere, link])
   const active = (answer?.data.activeAlertmanagers ?? []).map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))
   const own = ownAlertmanager(flags ?? {})

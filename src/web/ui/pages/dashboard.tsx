@@ -7,7 +7,7 @@ import { callApi } from '../server/api.ts'
 import { nowMs } from '../server/clock.ts'
 import { Dashboard } from '../dashboard/view.tsx'
 import { editsDashboards, useFlags } from '../server/flags.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
 import { Button } from '../design/button.tsx'
 import { LaterEmpty } from '../dashboard/later.tsx'
@@ -74,7 +74,7 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
     void import('../dashboard/variables/options.ts').then(async ({ valuesForLabels }) => {
       const values = await valuesForLabels(dashboard.variables, labels, labelValues)
       for (const [name, value] of values) next.set(`var-${name}`, value)
-      if (!own.signal.aborted) go('dashboard', next, true)
+      if (!own.signal.aborted) go('dashboard', next, { replace: true })
     })
     return () => own.abort()
   }, [hasLabels])
@@ -91,13 +91,13 @@ function Editable({ dashboard, parameters, reload }: OpenedProps) {
   const { uid, readOnly } = dashboard
   const isEditing = mayEdit && readOnly === '' && parameters.has('edit')
   const [isCopying, setCopying] = useState(false)
-  const Editor = useLater(isEditing, async () => (await import('../dashboard/editing/edit-mode.tsx')).Editor)
-  const Copy = useLater(isCopying, async () => (await import('../dashboard/editing/create.tsx')).CopyDashboard)
+  const Editor = useLaterIf(isEditing, async () => (await import('../dashboard/editing/edit-mode.tsx')).Editor)
+  const Copy = useLaterIf(isCopying, async () => (await import('../dashboard/editing/create.tsx')).CopyDashboard)
   const setEditing = (isOn: boolean): void => {
     const next = new URLSearchParams(location.search)
     if (isOn) next.set('edit', '1')
     else next.delete('edit')
-    go('dashboard', next, true)
+    go('dashboard', next, { replace: true })
   }
   if (isEditing && Editor !== null)
     return <Editor uid={uid} parameters={parameters} close={() => (reload(), setEditing(false))} />

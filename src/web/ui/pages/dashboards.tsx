@@ -5,7 +5,7 @@ import type { DashboardList, ListedDashboard } from '../../../../protocols/http/
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { go, useChoices, useParameter } from '../navigation/address.ts'
 import { editsDashboards, useFlags } from '../server/flags.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Filter } from '../design/choices.tsx'
@@ -165,7 +165,7 @@ const Problems = ({ problems }: Pick<DashboardList, 'problems'>) => (
 
 function Create() {
   const [wanted, setWanted] = useState<'NewDashboard' | 'ImportDashboard' | null>(null)
-  const dialogs = useLater(wanted !== null, () => import('../dashboard/editing/create.tsx'))
+  const dialogs = useLaterIf(wanted !== null, () => import('../dashboard/editing/create.tsx'))
   const Dialog = wanted === null ? undefined : dialogs?.[wanted]
   return (
     <>

@@ -16,7 +16,7 @@ import { clockText, countText, durationText } from '../text.ts'
 import { rangeBetween, rangeOfLength, resolveRange, useCarriedRange, type TimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
 import { useUnit } from '../graphs/use-unit.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { DraftForm } from './draft/draft-form.tsx'
 import { draftParameters, readDraft, ruleFile, type DraftRule } from './draft/draft-rule.ts'
 import { savesRules } from './rules/requests.ts'
@@ -62,12 +62,12 @@ export default function DraftPage() {
     for (const [name, value] of Object.entries(time ?? {})) next.set(name, value)
     ownSearch.current = next.toString()
     if (!replace) setRuns(runs + 1)
-    go('draft', next, replace)
+    go('draft', next, { replace })
   }
   const [isEdited, setEdited] = useState(false)
   const flags = useFlags()
   const tenant = parameters.get('tenant') ?? (savesRules(flags) ? firstTenant('configure') : '')
-  const DraftSave = useLater(savesRules(flags), async () => (await import('./rules/draft-save.tsx')).DraftSave)
+  const DraftSave = useLaterIf(savesRules(flags), async () => (await import('./rules/draft-save.tsx')).DraftSave)
   const chooseTenant = (chosen: string): void =>
     show(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), own)
   const chosenTime = useRef<TimeRange | null>(null)
@@ -150,11 +150,11 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   const result = backtest.answer?.data
   const found = result?.rules[0]
   const failures = found?.failures ?? null
-  const views = useLater(isCondition, async () => ({
+  const views = useLaterIf(isCondition, async () => ({
     ...(await import('./draft/draft-results.tsx')),
     ...(await import('./draft/draft-files.tsx')),
   }))
-  const DraftGraph = useLater(!isEmpty, async () => (await import('./draft/draft-graph.tsx')).DraftGraph)
+  const DraftGraph = useLaterIf(!isEmpty, async () => (await import('./draft/draft-graph.tsx')).DraftGraph)
   const firings = useMemo(() => (found === undefined ? [] : (views?.firingsOf(found) ?? [])), [found, views])
   const query = comparison?.text ?? rule.expr
   const unit = useUnit(isParsed ? [query] : [])

@@ -174,7 +174,7 @@ function LabelFilters() {
     useApi<readonly string[]>(isOffered(label) ? `api/v1/label/${label}/values` : '', ofJob).answer?.data ?? []
   const chooseLabel = (next: string): void => {
     const kept = [...parameters].filter(([name]) => name !== 'label' && name !== 'value')
-    go('explore', new URLSearchParams(next === '' ? kept : [...kept, ['label', next]]), true)
+    go('explore', new URLSearchParams(next === '' ? kept : [...kept, ['label', next]]), { replace: true })
   }
   return (
     <>

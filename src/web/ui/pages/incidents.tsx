@@ -48,7 +48,7 @@ function changed(changes: Changes): URLSearchParams {
   return parameters
 }
 
-const change = (changes: Changes, replace = false): void => go('incidents', changed(changes), replace)
+const change = (changes: Changes, { replace = false } = {}): void => go('incidents', changed(changes), { replace })
 
 export default function IncidentsPage() {
   const { parameters } = useAddress()
@@ -57,7 +57,7 @@ export default function IncidentsPage() {
   const [range, writeRange] = useTimeRange(defaultRange(parameters), !parameters.has('last'))
   const setRange = (next: TimeRange): void => {
     writeRange(next)
-    change({ last: '' }, true)
+    change({ last: '' }, { replace: true })
   }
   const filter = listFilter(parameters, range, resolveRange(range, now))
   const { startMs, endMs } = filter
@@ -185,7 +185,7 @@ function Controls({ search, filter: { receiver, states }, receivers }: ControlsP
   // The server evaluates the filter, so it applies after a pause in typing
   useEffect(() => {
     if (typed === null) return
-    const timer = window.setTimeout(() => (change({ search: typed }, true), setTyped(null)), typingPauseMs)
+    const timer = window.setTimeout(() => (change({ search: typed }, { replace: true }), setTyped(null)), typingPauseMs)
     return () => window.clearTimeout(timer)
   }, [typed])
   return (

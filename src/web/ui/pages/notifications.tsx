@@ -109,7 +109,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
     const next = new URLSearchParams(parameters)
     if (isShown(fate) === (fate === 'active')) next.set(fate, String(!isShown(fate)))
     else next.delete(fate)
-    go(page, next, true)
+    go(page, next, { replace: true })
   }
   const shown = groups
     .map((group) => ({

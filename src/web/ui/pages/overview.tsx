@@ -37,8 +37,8 @@ export default function OverviewPage() {
   const machines = useMachines(alerts.firing)
 
   // The code of these sections is loaded separately, so that the summary appears sooner
-  const Changes = useLater(true, async () => (await import('./overview/changes.tsx')).Changes)
-  const Services = useLater(true, async () => (await import('./overview/services.tsx')).Services)
+  const Changes = useLater(async () => (await import('./overview/changes.tsx')).Changes)
+  const Services = useLater(async () => (await import('./overview/services.tsx')).Services)
 
   const counts = targets.answer?.data.counts
   return (

@@ -3,7 +3,7 @@
 import { Link, Plus } from 'lucide'
 import { go, useAddress } from '../navigation/address.ts'
 import { largest } from '../graphs/extremes.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { Panel } from './query/query-panel.tsx'
 import { defaultRange, fixedRange, rangeValues, readRange, type PanelValues } from './query/query-range.ts'
 import { Button } from '../design/button.tsx'
@@ -31,7 +31,7 @@ function write(parameters: URLSearchParams, panel: number, values: PanelValues):
 export default function QueryPage() {
   const { parameters } = useAddress()
   const isLinked = linkedExpr !== null && parameters.get('g0.expr') === linkedExpr
-  const OfAlert = useLater(isLinked, async () => (await import('./query/query-of-alert.tsx')).OfAlert)
+  const OfAlert = useLaterIf(isLinked, async () => (await import('./query/query-of-alert.tsx')).OfAlert)
   const numbers = new Set<number>()
   for (const name of parameters.keys()) {
     const found = /^g(\d+)\./.exec(name)
@@ -47,7 +47,7 @@ export default function QueryPage() {
     if ('range_input' in values && !replace)
       for (const other of panels)
         if (rangeIn(next, other) === null) write(next, other, rangeValues(defaultRange, nowMs()))
-    go('query', next, replace)
+    go('query', next, { replace })
   }
   const remove = (panel: number): void => {
     const next = new URLSearchParams(

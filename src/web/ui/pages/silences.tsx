@@ -83,7 +83,7 @@ export default function SilencesPage() {
   /** @param createdId '' if the form has created no silence. */
   const closeForm = (createdId: string): void => {
     // Replaces the history entry, because the back button must not offer to set the same silence again
-    go('silences', new URLSearchParams(), true)
+    go('silences', new URLSearchParams(), { replace: true })
     reload()
     if (createdId !== '')
       setUndo({

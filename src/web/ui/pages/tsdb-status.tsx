@@ -6,7 +6,7 @@ import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardi
 import type { TsdbStatusData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useAddress, useParameter } from '../navigation/address.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
 import { Segments } from '../design/choices.tsx'
 import { classes } from '../design/classes.ts'
@@ -37,7 +37,7 @@ export default function TsdbPage() {
   const metric = parameters.get('metric') ?? ''
   const label = parameters.get('label') ?? ''
   const scope = { job, metric, label }
-  const Deleting = useLater(
+  const Deleting = useLaterIf(
     takesOrders(useFlags()),
     async () => (await import('./storage/delete-samples.tsx')).DeleteSamples,
   )

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks'
 import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { serves } from '../navigation/address.ts'
-import { useLater } from '../navigation/later.ts'
+import { useLaterIf } from '../navigation/later.ts'
 import { messageOf } from '../server/api.ts'
 import { may } from '../server/caller.ts'
 import { sendChange } from '../server/changes.ts'
@@ -28,7 +28,7 @@ export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, change
   // The dialog keeps the incident for which it was opened, even if the alert fires again meanwhile
   const [chosen, setChosen] = useState<Props['alert'] | null>(null)
   const [problem, setProblem] = useState('')
-  const Dialog = useLater(chosen !== null, async () => (await import('./acknowledge-dialog.tsx')).AcknowledgeDialog)
+  const Dialog = useLaterIf(chosen !== null, async () => (await import('./acknowledge-dialog.tsx')).AcknowledgeDialog)
   if (!(serves === 'alertmanager' ? may('silence') : setsSilences(flags))) return null
   const withdraw = (): void => {
     setProblem('')

@@ -40,7 +40,7 @@ export function useLoadState<T>(key: string | null, load: Load<T>, options: Opti
   useEffect(() => () => loader.cancel(), [loader, isWanted])
   useEffect(() => void (isWanted && loader.advance(tick)), [loader, isWanted, tick])
   useEffect(
-    () => (isWanted && everyMs > 0 ? whileVisible(everyMs, () => loader.refresh(true)) : undefined),
+    () => (isWanted && everyMs > 0 ? whileVisible(everyMs, () => loader.refresh({ isPoll: true })) : undefined),
     [loader, isWanted, everyMs],
   )
   return useMemo(() => ({ ...loader.value, isWanted, gaps: [], again: loader.again }), [loader.value, isWanted])

@@ -53,14 +53,14 @@ export class Loader<T> {
    * Leaves a pending request alone until its connection seems dead, because a slow response would otherwise never
    * arrive.
    */
-  refresh(isPoll = false): void {
+  refresh({ isPoll = false } = {}): void {
     const limitMs = isPoll ? Math.max(2 * lateMs, 4 * this.everyMs) : pendingMsMax
-    if (this.#pendingSinceMs === null || Date.now() - this.#pendingSinceMs >= limitMs) void this.#send(isPoll)
+    if (this.#pendingSinceMs === null || Date.now() - this.#pendingSinceMs >= limitMs) void this.#send({ isPoll })
   }
 
   readonly again = (): void => {
     if (this.value.state === 'failed') this.#set({ state: 'loading', answer: null, problem: '' })
-    void this.#send(false)
+    void this.#send({ isPoll: false })
   }
 
   cancel(): void {
@@ -69,7 +69,7 @@ export class Loader<T> {
     this.#pendingSinceMs = null
   }
 
-  async #send(isPoll: boolean): Promise<void> {
+  async #send({ isPoll }: Readonly<{ isPoll: boolean }>): Promise<void> {
     this.#request.abort()
     const { signal } = (this.#request = new AbortController())
     const after = (ms: number, act: () => void) => setTimeout(() => signal.aborted || act(), ms)

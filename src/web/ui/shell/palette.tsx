@@ -48,7 +48,7 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
     const timer = window.setTimeout(() => setSearchesManual(true), manualAfterMs)
     return () => window.clearTimeout(timer)
   }, [typed])
-  const manual = useManualSearch(searchesManual)
+  const manual = useManualSearch({ isWanted: searchesManual })
 
   const found = useMemo(() => {
     const all: Command[] = [

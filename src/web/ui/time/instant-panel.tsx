@@ -25,8 +25,8 @@ const presets = Object.entries({
 })
 
 function readInstant(text: string): number | null {
-  const end = readEnd(text, true)
-  return end === null ? null : timeOf(end, nowMs(), true)
+  const end = readEnd(text, 'end')
+  return end === null ? null : timeOf(end, nowMs(), 'end')
 }
 
 /** @param end the present evaluation time, as it is typed. */

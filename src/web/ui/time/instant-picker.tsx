@@ -26,6 +26,6 @@ export function InstantPicker({ range, endMs, set }: RangeProps & Readonly<{ end
 }
 
 function LaterPanel(props: RangeProps & Readonly<{ end: string; close: () => void }>) {
-  const Panel = useLater(true, async () => (await import('./instant-panel.tsx')).InstantPanel)
+  const Panel = useLater(async () => (await import('./instant-panel.tsx')).InstantPanel)
   return Panel && <Panel {...props} />
 }

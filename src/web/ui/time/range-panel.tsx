@@ -56,10 +56,10 @@ function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
   const [typed, setTyped] = useState({ from: endText(range.from), to: endText(range.to) })
   const [hasTried, setTried] = useState(false)
   const now = nowMs()
-  const from = readEnd(typed.from, false)
-  const to = readEnd(typed.to, true)
-  const startMs = from === null ? null : timeOf(from, now, false)
-  const endMs = to === null ? null : timeOf(to, now, true)
+  const from = readEnd(typed.from, 'start')
+  const to = readEnd(typed.to, 'end')
+  const startMs = from === null ? null : timeOf(from, now, 'start')
+  const endMs = to === null ? null : timeOf(to, now, 'end')
   const isUnreadable = startMs === null || endMs === null
   const problem = isUnreadable
     ? 'Type a time such as now-6h, 14:30 or 2026-12-31 14:30.'

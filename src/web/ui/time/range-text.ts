@@ -1,7 +1,7 @@
 // The names of time ranges, and how their ends are typed.
 import { timeText } from '../text.ts'
 import type { TimeRange } from './range.ts'
-import { timeOf } from './times.ts'
+import { timeOf, type RangeEdge } from './times.ts'
 import { readTime } from './read-time.ts'
 
 const unitNames: Readonly<Record<string, string>> = {
@@ -22,7 +22,7 @@ export const calendarRanges: Readonly<Record<string, TimeRange>> = {
 
 /** Shows `now-6h` unchanged, and other times in the chosen zone. */
 export function endText(end: string): string {
-  const ms = end.startsWith('now') ? null : timeOf(end, 0, false)
+  const ms = end.startsWith('now') ? null : timeOf(end, 0, 'start')
   return ms === null ? end : timeText(ms)
 }
 
@@ -30,13 +30,13 @@ export function endText(end: string): string {
  * The end of a range as the address has it; null if the text is not a time. A day without a time includes the whole
  * day.
  */
-export function readEnd(text: string, isEnd: boolean): string | null {
+export function readEnd(text: string, edge: RangeEdge): string | null {
   const typed = text.trim().replace(/(?<=^| )\d:/, '0$&')
-  if (typed.startsWith('now')) return timeOf(typed, 0, isEnd) === null ? null : typed
-  const withTime = isEnd && /^\d{4}-\d\d-\d\d$/.test(typed) ? `${typed} 23:59:59` : typed
+  if (typed.startsWith('now')) return timeOf(typed, 0, edge) === null ? null : typed
+  const withTime = edge === 'end' && /^\d{4}-\d\d-\d\d$/.test(typed) ? `${typed} 23:59:59` : typed
   // Other formats must have a zone, or be milliseconds. Browsers would read almost any text as a date
   const ms =
-    readTime(withTime) ?? (/^\d{9,}$|^\d{4}-.*T.*(Z|[-+]\d\d:\d\d)$/.test(typed) ? timeOf(typed, 0, isEnd) : null)
+    readTime(withTime) ?? (/^\d{9,}$|^\d{4}-.*T.*(Z|[-+]\d\d:\d\d)$/.test(typed) ? timeOf(typed, 0, edge) : null)
   return ms === null ? null : String(ms)
 }
 

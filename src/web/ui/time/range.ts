@@ -46,8 +46,8 @@ export function movedRange(range: TimeRange, startBy: number, endBy: number, now
 
 /** An end that cannot be read is now, and such a start is six hours earlier. */
 export function resolveRange({ from, to }: TimeRange, nowMs: number): ResolvedRange {
-  const endMs = timeOf(to, nowMs, true) ?? nowMs
-  const startMs = timeOf(from, nowMs, false) ?? endMs - 6 * 3_600_000
+  const endMs = timeOf(to, nowMs, 'end') ?? nowMs
+  const startMs = timeOf(from, nowMs, 'start') ?? endMs - 6 * 3_600_000
   return { startMs: Math.min(startMs, endMs - 1000), endMs, isRelative: from.startsWith('now') && to.startsWith('now') }
 }
 
@@ -78,7 +78,7 @@ function writeRange({ from, to }: TimeRange, replace: boolean, prefix: string): 
   const { page, parameters } = readAddress()
   parameters.set(`${prefix}from`, from)
   parameters.set(`${prefix}to`, to)
-  go(page, parameters, replace)
+  go(page, parameters, { replace })
 }
 
 /**

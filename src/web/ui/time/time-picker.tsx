@@ -66,6 +66,6 @@ function usePrevious(range: TimeRange): TimeRange | undefined {
 }
 
 function LaterPanel(props: PanelProps) {
-  const Panel = useLater(true, async () => (await import('./range-panel.tsx')).RangePanel)
+  const Panel = useLater(async () => (await import('./range-panel.tsx')).RangePanel)
   return Panel && <Panel {...props} />
 }

@@ -48,20 +48,22 @@ export const inputTime = (ms: number): string => new Date(ms).toISOString().slic
 const timeMsMin = Date.UTC(1001, 0)
 const timeMsMax = Date.UTC(9999, 0)
 
-/** @param isEnd as an end, `now/d` means the end of the day. Null if the text is not a time. */
-export function timeOf(text: string, nowMs: number, isEnd: boolean): number | null {
-  const ms = parseTime(text, nowMs, isEnd)
+export type RangeEdge = 'start' | 'end'
+
+/** Null if the text is not a time. As the `end` of a range, `now/d` means the end of the day. */
+export function timeOf(text: string, nowMs: number, edge: RangeEdge): number | null {
+  const ms = parseTime(text, nowMs, edge)
   return ms >= timeMsMin && ms <= timeMsMax ? ms : null
 }
 
 /** NaN if the text is not a time. A date such as `2026-01-31 12:00` is in UTC. */
-function parseTime(text: string, nowMs: number, isEnd: boolean): number {
+function parseTime(text: string, nowMs: number, edge: RangeEdge): number {
   const trimmed = text.trim()
   if (/^-?\d{9,}$/.test(trimmed)) return Number(trimmed)
 
   // In `2026-01-31||-1d`, the date takes the place of `now`
   const [date, steps] = trimmed.split('||')
-  if (steps !== undefined) return parseTime(`now${steps}`, parseTime(date!, nowMs, isEnd), isEnd)
+  if (steps !== undefined) return parseTime(`now${steps}`, parseTime(date!, nowMs, edge), edge)
   if (!trimmed.startsWith('now')) {
     return Date.parse(
       /^\d{4}-\d\d-\d\d( \d\d:\d\d(:\d\d)?)?$/.test(trimmed)
@@ -81,7 +83,7 @@ function parseTime(text: string, nowMs: number, isEnd: boolean): number {
   for (const [, sign, count, fiscal, unit] of math.matchAll(/([-+/])(\d*)(f?)(\w)/g))
     ms =
       sign === '/'
-        ? edgeOf(ms, unit!, isEnd, fiscal !== '')
+        ? edgeOf(ms, unit!, edge, fiscal !== '')
         : moved(ms, Number(sign! + (count || '1')), unit!, usesCalendarDays)
   return ms
 }
@@ -127,23 +129,23 @@ function moved(ms: number, count: number, unit: string, usesCalendarDays: boolea
 }
 
 /** Beginning or end of the minute, day, … in the chosen time zone. */
-function edgeOf(ms: number, unit: string, isEnd: boolean, isFiscal: boolean): number {
+function edgeOf(ms: number, unit: string, edge: RangeEdge, isFiscal: boolean): number {
   if (!(Math.abs(ms) < 1e14)) return ms
   if ('smh'.includes(unit)) {
     const start = ms - ((ms + zoneOffsetMs(ms)) % unitMs[unit]!)
-    return isEnd ? start + unitMs[unit]! - 1 : start
+    return edge === 'end' ? start + unitMs[unit]! - 1 : start
   }
 
   const { weekStart, fiscalMonth } = pageCalendar()
-  const edge = onCalendar(ms, (at) => {
+  const boundaryMs = onCalendar(ms, (at) => {
     // Goes back to the start of the day, and from there to that of the week, month, quarter or year
     at.setUTCHours(0, 0, 0, 0)
     if (unit === 'w') at.setUTCDate(at.getUTCDate() - ((at.getUTCDay() + 7 - weekStart) % 7))
     if (unit in monthsOf)
       at.setUTCMonth(at.getUTCMonth() - ((at.getUTCMonth() + 12 - (isFiscal ? fiscalMonth : 0)) % monthsOf[unit]!), 1)
     // The end is 1 ms before the next period begins
-    if (isEnd && unit in monthsOf) at.setUTCMonth(at.getUTCMonth() + monthsOf[unit]!)
-    else if (isEnd) at.setTime(at.getTime() + unitMs[unit]!)
+    if (edge === 'end' && unit in monthsOf) at.setUTCMonth(at.getUTCMonth() + monthsOf[unit]!)
+    else if (edge === 'end') at.setTime(at.getTime() + unitMs[unit]!)
   })
-  return isEnd ? edge - 1 : edge
+  return edge === 'end' ? boundaryMs - 1 : boundaryMs
 }

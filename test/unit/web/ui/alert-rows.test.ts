@@ -89,8 +89,8 @@ it('makes one line of more than three alerts of a name, unless they are to stand
     alert({ alertname: 'DiskFull', host: device < 'c' ? '1' : '2', device, job: 'node' }),
   )
   const found = rows([rule(...disks, alert({ alertname: 'Down', host: '1' }), alert({ alertname: 'Down', host: '2' }))])
-  expect(linesOf(found, true).map((line) => line.length)).toEqual([4, 1, 1])
-  expect(linesOf(found, false)).toHaveLength(6)
+  expect(linesOf(found, { isGrouped: true }).map((line) => line.length)).toEqual([4, 1, 1])
+  expect(linesOf(found, { isGrouped: false })).toHaveLength(6)
   expect(spreadOf(disks.map(({ labels }) => labels))).toEqual({
     common: { alertname: 'DiskFull', job: 'node' },
     differing: [

@@ -45,17 +45,17 @@ it('shows an address with a time that no calendar has', () => {
 })
 
 it.each([
-  [' now-6h ', false, 'now-6h'],
-  ['9:30', false, '03-30T07:30'],
-  ['2026-03-02 9:30', false, '03-02T08:30'],
-  ['2026-03-02', false, '03-01T23:00'],
-  ['2026-03-02', true, '03-02T22:59:59'],
-  ['2026-03-02T09:30:00Z', false, '03-02T09:30'],
-])('reads "%s" as an end: %s', (text, isEnd, expected) => expect(readEnd(text, isEnd)).toBe(end(expected)))
+  [' now-6h ', 'start', 'now-6h'],
+  ['9:30', 'start', '03-30T07:30'],
+  ['2026-03-02 9:30', 'start', '03-02T08:30'],
+  ['2026-03-02', 'start', '03-01T23:00'],
+  ['2026-03-02', 'end', '03-02T22:59:59'],
+  ['2026-03-02T09:30:00Z', 'start', '03-02T09:30'],
+])('reads "%s" as the %s', (text, edge, expected) => expect(readEnd(text, edge)).toBe(end(expected)))
 
 it.each(['', 'soon', 'now-6x', 'May 3', '2026-02-30', '25:00', '9'.repeat(20), 'now+999999999d'])(
   'refuses "%s"',
-  (text) => expect(readEnd(text, false)).toBeNull(),
+  (text) => expect(readEnd(text, 'start')).toBeNull(),
 )
 
 it.each([

@@ -14,7 +14,7 @@ import { splitTenantUid } from '../../../../../protocols/http/dashboards.ts'
 import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
 import { goTo } from '../../navigation/address.ts'
-import { useLater } from '../../navigation/later.ts'
+import { useLaterIf } from '../../navigation/later.ts'
 import { Sure } from '../../parts/sure.tsx'
 import { arranged, type Section } from '../arrange.ts'
 import { EditorSlots, type PanelResult } from '../editor-slots.ts'
@@ -54,14 +54,14 @@ export function Editor({ uid, parameters, close }: Props) {
   // Selecting a panel replaces `data`, but keeps its version. The dashboard must not be drawn again then
   const dashboard = useMemo(() => data?.dashboard, [data?.version])
   // The layout as in the file: without variables, and with repeated panels only once
-  const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}, true).sections, [dashboard])
+  const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}, { isEdited: true }).sections, [dashboard])
 
-  const PanelSheet = useLater(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
-  const DashboardSheet = useLater(
+  const PanelSheet = useLaterIf(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
+  const DashboardSheet = useLaterIf(
     sheet === 'dashboard',
     async () => (await import('./dashboard-sheet.tsx')).DashboardSheet,
   )
-  const RowSheet = useLater(typeof sheet === 'number', async () => (await import('./row-sheet.tsx')).RowSheet)
+  const RowSheet = useLaterIf(typeof sheet === 'number', async () => (await import('./row-sheet.tsx')).RowSheet)
   if (data === null || dashboard === undefined) return <Problem text={draft.problem} waits />
 
   const rows = titledRows(sections)
@@ -188,7 +188,7 @@ function SaveBar({
   const saveMine = (): void => void finish(async ({ text }) => (await save(uid, text, draft.base), close))
   /** Resolves a conflict by overwriting what somebody else has saved meanwhile. */
   const replaceTheirs = (): void =>
-    void finish(async ({ text }) => (await save(uid, text, await savedVersion(), true), close))
+    void finish(async ({ text }) => (await save(uid, text, await savedVersion(), { resolves: true }), close))
   /** The version that is now on the server. Null if the dashboard was deleted. */
   const savedVersion = (): Promise<string | null> =>
     sourceOf(uid).then(

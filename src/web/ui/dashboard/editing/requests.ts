@@ -22,7 +22,12 @@ export const earlierSource = (uid: string, version: string): Promise<string> =>
  * @param replaced the version that was edited; null for a new dashboard.
  * @param resolves also replaces versions of other nodes that are in conflict with that one.
  */
-export async function save(uid: string, text: string, replaced: string | null, resolves = false): Promise<void> {
+export async function save(
+  uid: string,
+  text: string,
+  replaced: string | null,
+  { resolves = false } = {},
+): Promise<void> {
   await exchange('PUT', url('source', { uid, ...(resolves && { resolve: '1' }) }), text, {
     ...json,
     ...(replaced === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${replaced}"` }),

@@ -37,11 +37,14 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
       .then(
         (isMoved) =>
           isMoved &&
-          select(titledRows(arranged(draft.data!.dashboard.panels, {}, true).sections)[position + step]?.index ?? to),
+          select(
+            titledRows(arranged(draft.data!.dashboard.panels, {}, { isEdited: true }).sections)[position + step]
+              ?.index ?? to,
+          ),
       )
   }
 
-  const remove = (keepsPanels: boolean): void => {
+  const remove = ({ keepsPanels }: Readonly<{ keepsPanels: boolean }>): void => {
     draft.apply({ kind: 'removeRow', row, keepsPanels })
     void draft.settled().then((isRemoved) => isRemoved && close())
   }
@@ -72,11 +75,11 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
       <p class="hint small">The panels of a collapsed row send no queries until it is opened.</p>
       <RepeatChoice draft={draft} value={data!.repeat} set={(repeat) => draft.apply({ kind: 'row', row, repeat })} />
       <Actions>
-        <Button kind="danger" icon={Trash2} onClick={() => remove(true)}>
+        <Button kind="danger" icon={Trash2} onClick={() => remove({ keepsPanels: true })}>
           {panels.length === 0 ? 'Delete the row' : 'Delete only the row'}
         </Button>
         {panels.length > 0 && (
-          <Button kind="danger" onClick={() => remove(false)}>
+          <Button kind="danger" onClick={() => remove({ keepsPanels: false })}>
             Delete with {panels.length === 1 ? 'its panel' : `${panels.length} panels`}
           </Button>
         )}

@@ -1,7 +1,7 @@
 // The colour scale of a heat map.
 import { useMemo } from 'preact/hooks'
 import type { HeatColors } from '../../../../../protocols/http/dashboards.ts'
-import { useLater } from '../../navigation/later.ts'
+import { useLaterIf } from '../../navigation/later.ts'
 import { readColor } from '../colors.ts'
 import type { PageColors } from '../theme-colors.ts'
 
@@ -12,7 +12,7 @@ export function useHeatScale(
   { scheme, fill = '', isReversed = false }: HeatColors,
   page: PageColors,
 ): (share: number) => string {
-  const schemes = useLater(scheme !== undefined, () => import('./heat-schemes.ts'))
+  const schemes = useLaterIf(scheme !== undefined, () => import('./heat-schemes.ts'))
   return useMemo(() => {
     if (scheme !== undefined && schemes !== null) return schemes.schemeScale(scheme, isReversed, page.theme)
     const rgb = (readColor(fill, page.theme) ?? readColor('blue', page.theme)!).join(' ')

@@ -76,7 +76,7 @@ type Group = { isBusy: boolean; repeatsBefore: number; repeatsMax: number }
  * double with each letter. Several unlimited repetitions in a row take a power of the length.
  * @param isAnchored true if the pattern is only tried at the start of the text.
  */
-export function isQuick(source: string, length: number, isAnchored = false): boolean {
+export function isQuick(source: string, length: number, { isAnchored = false } = {}): boolean {
   const bare = source
     .replace(/\\./gs, 'x')
     .replace(/\[[^\]]*\]/g, 'x')

@@ -12,7 +12,7 @@ import { boolean, number, record, records, text, type Options } from './options.
  * The numbers of the rows, in sorted order. Empty cells and NaN come last in both directions.
  * @param isNatural `a2` precedes `a10`.
  */
-export function orderOf(values: readonly Cell[], isDescending: boolean, isNatural = true): readonly number[] {
+export function orderOf(values: readonly Cell[], isDescending: boolean, { isNatural = true } = {}): readonly number[] {
   const collator = new Intl.Collator('en', { sensitivity: 'base', numeric: isNatural })
   const ascending = (a: Cell, b: Cell): number => {
     if (typeof a === 'number' && typeof b === 'number') return a - b
@@ -40,7 +40,7 @@ export const sortBy: Transform = (frames, options) => {
     if (by === undefined) return frame
 
     const values = by.values.map((value) => value ?? emptyValueOf(by))
-    return withRows(frame, orderOf(values, boolean(desc), false))
+    return withRows(frame, orderOf(values, boolean(desc), { isNatural: false }))
   })
 }
 

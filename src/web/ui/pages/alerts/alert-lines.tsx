@@ -33,7 +33,7 @@ export function AlertLines({
   isGrouped,
   ...shared
 }: Shared & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
-  const lines = useMemo(() => linesOf(rows, isGrouped), [rows, isGrouped])
+  const lines = useMemo(() => linesOf(rows, { isGrouped }), [rows, isGrouped])
   const linesMax = shownMax()
   return (
     <AlertList>

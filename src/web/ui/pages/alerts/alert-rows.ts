@@ -93,7 +93,10 @@ export const lineKeyOf = ({ alert, fate }: Row): string =>
   `${alert.state} ${fate} ${alert.labels['severity']} ${alert.labels['alertname']}`
 
 /** Groups rows to lines, which keep the order of their first rows. */
-export function linesOf(rows: readonly Row[], isGrouped: boolean): readonly (readonly Row[])[] {
+export function linesOf(
+  rows: readonly Row[],
+  { isGrouped }: Readonly<{ isGrouped: boolean }>,
+): readonly (readonly Row[])[] {
   if (!isGrouped) return rows.map((row) => [row])
   const groups = Map.groupBy(rows, lineKeyOf)
   return [...groups.values()].flatMap((some) => (some.length > apartMax ? [some] : some.map((row) => [row])))

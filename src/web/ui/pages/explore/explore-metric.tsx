@@ -39,7 +39,7 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
   const rangeMs = sampled.endMs - sampled.startMs
   const endMs = range.to === 'now' ? null : sampled.endMs
   const stepMs = stepOf({ density: 'medium' }, rangeMs)
-  const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs, stepMs, compareMs: 0 }, false)
+  const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs, stepMs, compareMs: 0 })
   const lineName = metric.type === 'histogram' ? (quantile in quantiles ? quantile : 'p90') : lineNames[metric.type]
   const answers = useMemo(
     () =>

@@ -10,7 +10,7 @@ import { columnsOf } from '../../graphs/columns.ts'
 import { colorOf } from '../../graphs/line-colors.ts'
 import { timesOfQuery, type SampledRange } from '../../graphs/sampled-range.ts'
 import { useUnit } from '../../graphs/use-unit.ts'
-import { useLater } from '../../navigation/later.ts'
+import { useLaterIf } from '../../navigation/later.ts'
 import { expressionOf, selectorOf } from '../../queries/metrics.ts'
 import { callApi, gapsIn } from '../../server/api.ts'
 import { useApi, useGaps, useLoad } from '../../server/load.ts'
@@ -111,7 +111,7 @@ function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {
   const load = (signal: AbortSignal) => callApi<SeriesData>('api/v1/query_range', parameters, signal)
   const { answer } = useLoad(JSON.stringify(parameters), load, { isPaused: !isInView })
   useGaps(useMemo(() => gapsIn(answer?.warnings ?? []), [answer]))
-  const Plot = useLater(isInView, async () => (await import('../../graphs/plot.tsx')).Plot)
+  const Plot = useLaterIf(isInView, async () => (await import('../../graphs/plot.tsx')).Plot)
   const unit = useUnit(answer === null ? [] : [expr])
   const data = useMemo(() => {
     const byValue = new Map(answer?.data.result.map((one) => [one.metric[name] ?? '', one.values]))

@@ -11,7 +11,7 @@ import { useManualSearch } from './use-search.ts'
 const hitsMax = 30
 
 export function SearchResults({ query }: Readonly<{ query: string }>) {
-  const search = useManualSearch(true)
+  const search = useManualSearch({ isWanted: true })
   const hits = useMemo(() => search.answer?.(query, { hitsMax, needsAllWords: false }), [search.answer, query])
 
   // A search can be typed far down a page, where the best results would be out of view

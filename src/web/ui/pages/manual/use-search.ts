@@ -14,5 +14,5 @@ async function loadSearch(signal: AbortSignal): Promise<Search> {
   return searchOf(sections.data)
 }
 
-export const useManualSearch = (isWanted: boolean): Loaded<Search> =>
+export const useManualSearch = ({ isWanted }: Readonly<{ isWanted: boolean }>): Loaded<Search> =>
   useLoadState(isWanted ? 'manual' : null, async (signal) => (search ??= await loadSearch(signal)))

@@ -75,7 +75,7 @@ const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; in
 )
 
 function matchersOf({ matchers = [], match = {}, match_re: patterns = {} }: Route): readonly string[] {
-  const textsOf = (labels: LabelSet, isRegex: boolean): string[] =>
+  const textsOf = (labels: LabelSet, { isRegex }: Readonly<{ isRegex: boolean }>): string[] =>
     Object.entries(labels).map(([name, value]) => matcherText({ name, value, isRegex, isEqual: true }))
-  return [...textsOf(match, false), ...textsOf(patterns, true), ...matchers]
+  return [...textsOf(match, { isRegex: false }), ...textsOf(patterns, { isRegex: true }), ...matchers]
 }

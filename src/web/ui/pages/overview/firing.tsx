@@ -36,7 +36,7 @@ type Alerts = ReturnType<typeof useAlerts>
 
 export function Firing(alerts: Alerts) {
   const { loaded, sources, rules, all, firing } = alerts
-  const shown = useMemo(() => linesOf(firing, true).slice(0, linesMax).flat(), [firing])
+  const shown = useMemo(() => linesOf(firing, { isGrouped: true }).slice(0, linesMax).flat(), [firing])
   const failing = rules.filter(({ health }) => health === 'err').length
   const links = (
     <>
@@ -70,7 +70,7 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
   ).answer
   const lost = useMemo(() => lostMessages(history?.data), [history])
   // Loaded while the server responds
-  const AlertLines = useLater(true, async () => (await import('../alerts/alert-lines.tsx')).AlertLines)
+  const AlertLines = useLater(async () => (await import('../alerts/alert-lines.tsx')).AlertLines)
   // A heartbeat such as `Watchdog` fires while everything works
   const isCalm = firing.every(({ alert }) => levelOf(alert.labels) === 'off')
   return (

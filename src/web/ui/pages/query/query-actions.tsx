@@ -14,7 +14,7 @@ import {
 import { useState } from 'preact/hooks'
 import { Button, LinkButton } from '../../design/button.tsx'
 import { Menu, MenuItem } from '../../design/menu.tsx'
-import { useLater } from '../../navigation/later.ts'
+import { useLaterIf } from '../../navigation/later.ts'
 import { editsDashboards, useFlags } from '../../server/flags.ts'
 import styles from './query-panel.module.css'
 import type { PanelValues } from './query-range.ts'
@@ -35,8 +35,8 @@ const narrow = '(width < 72rem)'
 
 export function Actions({ exprs, showsTree, set, format, remove }: Props) {
   const [dialog, setDialog] = useState<'saved' | 'dashboard' | null>(null)
-  const Saved = useLater(dialog === 'saved', async () => (await import('../../parts/saved-queries.tsx')).SavedQueries)
-  const AddPanel = useLater(
+  const Saved = useLaterIf(dialog === 'saved', async () => (await import('../../parts/saved-queries.tsx')).SavedQueries)
+  const AddPanel = useLaterIf(
     dialog === 'dashboard',
     async () => (await import('../../dashboard/editing/add-panel.tsx')).AddPanel,
   )

@@ -42,7 +42,7 @@ const linesMax = 1000
 /** More rows need too much memory in a browser. */
 const rowsMax = 50_000
 
-export function useQueries(asked: Asked, isOff: boolean) {
+export function useQueries(asked: Asked, { isOff = false } = {}) {
   const { exprs, isRange, rangeMs, endMs, stepMs: step, compareMs } = asked
   const [state, setState] = useState<Readonly<{ answers: readonly Answered[]; problems: readonly string[] }>>({
     answers: [],

@@ -9,7 +9,7 @@ import { callApi, messageOf } from '../../server/api.ts'
 import { nowMs, useClockOffset } from '../../server/clock.ts'
 import { draft, keepDraft } from '../../browser/drafts.ts'
 import { largest } from '../../graphs/extremes.ts'
-import { useLater } from '../../navigation/later.ts'
+import { useLater, useLaterIf } from '../../navigation/later.ts'
 import { Button } from '../../design/button.tsx'
 import { Segments } from '../../design/choices.tsx'
 import { classes } from '../../design/classes.ts'
@@ -92,7 +92,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     compareMs: readDuration(read('compare')) ?? 0,
   }
   // Sends the queries whenever `asked` changes, except on the Explain tab
-  const queries = useQueries(asked, tab === 'explain')
+  const queries = useQueries(asked, { isOff: tab === 'explain' })
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
 
   /** Changed expressions run by being written into the URL. Unchanged ones must be requested again explicitly. */
@@ -255,12 +255,12 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
 /** A notice about dashboard variables such as `$job` in a failed query. Its code is loaded only if there is a `$`. */
 function Variables(props: ComponentProps<typeof DashboardVariables>) {
   const hasDollar = props.exprs.some((expr) => expr.includes('$'))
-  const Notice = useLater(hasDollar, async () => (await import('./query-variables.tsx')).DashboardVariables)
+  const Notice = useLaterIf(hasDollar, async () => (await import('./query-variables.tsx')).DashboardVariables)
   return Notice === null ? null : <Notice {...props} />
 }
 
 function Explained(props: { exprs: readonly string[]; timeMs: number | null }) {
-  const Explain = useLater(true, async () => (await import('./query-explain.tsx')).Explain)
+  const Explain = useLater(async () => (await import('./query-explain.tsx')).Explain)
   return (
     Explain !== null && (
       <LoadBoundary>

@@ -4,7 +4,7 @@
 // only in the graph.
 import { SearchX } from 'lucide'
 import { useMemo } from 'preact/hooks'
-import { useLater } from '../../navigation/later.ts'
+import { useLater, useLaterIf } from '../../navigation/later.ts'
 import { Empty } from '../../design/empty.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
 import type { Line } from '../../graphs/graph.tsx'
@@ -33,9 +33,9 @@ export function Results(props: {
   const lines = useMemo(() => linesOf(answers), [answers])
 
   // loaded while the server evaluates the query
-  const Graph = useLater(isRange, async () => (await import('../../graphs/graph.tsx')).Graph)
-  const Table = useLater(!isRange, async () => (await import('./query-table.tsx')).ResultTable)
-  const Exemplars = useLater(showsExemplars, async () => (await import('../../graphs/exemplars.tsx')).Exemplars)
+  const Graph = useLaterIf(isRange, async () => (await import('../../graphs/graph.tsx')).Graph)
+  const Table = useLaterIf(!isRange, async () => (await import('./query-table.tsx')).ResultTable)
+  const Exemplars = useLaterIf(showsExemplars, async () => (await import('../../graphs/exemplars.tsx')).Exemplars)
 
   const unit = useUnit(isRange ? [...new Set(answers.map(({ expr }) => expr))] : [])
   const first = answers[0]
@@ -148,13 +148,13 @@ function OtherResults({
 }
 
 function Bars(props: { series: readonly WireSeries[] }) {
-  const Buckets = useLater(true, async () => (await import('../../graphs/buckets.tsx')).Buckets)
+  const Buckets = useLater(async () => (await import('../../graphs/buckets.tsx')).Buckets)
   return Buckets === null ? null : <Buckets {...props} />
 }
 
 /** Loaded if there are histograms. */
 function Heat(props: { answer: Answered; zoom: Zoom }) {
-  const HeatMap = useLater(true, async () => (await import('../../graphs/heat-map.tsx')).HeatMap)
+  const HeatMap = useLater(async () => (await import('../../graphs/heat-map.tsx')).HeatMap)
   return HeatMap !== null && <HeatMap {...props} />
 }
 

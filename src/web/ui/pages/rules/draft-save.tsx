@@ -33,7 +33,7 @@ export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
     }))
       next.set(key, String(value))
     discard()
-    go('draft', next, true)
+    go('draft', next, { replace: true })
   }
   if (!isTested) return <Button icon={Save} disabled title="Backtest the rule first" children="Save rule" />
   const form = (close: () => void) => (

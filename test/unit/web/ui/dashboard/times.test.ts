@@ -7,33 +7,33 @@ import { timeOfPanel } from '../../../../../src/web/ui/dashboard/queries.ts'
 const now = Date.UTC(2026, 11, 24, 8, 30, 15)
 
 it.each([
-  ['now', false, '2026-12-24T08:30:15.000Z'],
-  ['now-6h', false, '2026-12-24T02:30:15.000Z'],
-  ['now-1d/h', false, '2026-12-23T08:00:00.000Z'],
-  ['now/m', true, '2026-12-24T08:30:59.999Z'],
-  ['now-1M', false, '2026-11-24T08:30:15.000Z'],
-  ['1700000000000', false, '2023-11-14T22:13:20.000Z'],
-  ['2026-12-01T00:00:00Z', false, '2026-12-01T00:00:00.000Z'],
-  ['2026-12-01 10:30', false, '2026-12-01T10:30:00.000Z'],
-  ['now-6x', false, null],
-  ['yesterday', false, null],
-])('%s (as an end: %s) is %s', (text, isEnd, expected) => {
-  const ms = timeOf(text, now, isEnd)
+  ['now', 'start', '2026-12-24T08:30:15.000Z'],
+  ['now-6h', 'start', '2026-12-24T02:30:15.000Z'],
+  ['now-1d/h', 'start', '2026-12-23T08:00:00.000Z'],
+  ['now/m', 'end', '2026-12-24T08:30:59.999Z'],
+  ['now-1M', 'start', '2026-11-24T08:30:15.000Z'],
+  ['1700000000000', 'start', '2023-11-14T22:13:20.000Z'],
+  ['2026-12-01T00:00:00Z', 'start', '2026-12-01T00:00:00.000Z'],
+  ['2026-12-01 10:30', 'start', '2026-12-01T10:30:00.000Z'],
+  ['now-6x', 'start', null],
+  ['yesterday', 'start', null],
+])('%s as the %s is %s', (text, edge, expected) => {
+  const ms = timeOf(text, now, edge)
   expect(ms === null ? null : new Date(ms).toISOString()).toBe(expected)
 })
 
 it.each([
-  ['Asia/Tokyo', 'now/d', false, '2026-12-23T15:00:00.000Z'],
-  ['utc', 'now/d', true, '2026-12-24T23:59:59.999Z'],
-  ['Asia/Kolkata', 'now/h', false, '2026-12-24T08:30:00.000Z'],
+  ['Asia/Tokyo', 'now/d', 'start', '2026-12-23T15:00:00.000Z'],
+  ['utc', 'now/d', 'end', '2026-12-24T23:59:59.999Z'],
+  ['Asia/Kolkata', 'now/h', 'start', '2026-12-24T08:30:00.000Z'],
   // this day has 25 hours
-  ['Europe/Berlin', 'now-60d/d', false, '2026-10-24T22:00:00.000Z'],
-  ['Europe/Berlin', 'now-60d/d', true, '2026-10-25T22:59:59.999Z'],
-  ['America/New_York', 'now/y', true, '2027-01-01T04:59:59.999Z'],
-])('with timezone=%s in the URL, %s (as an end: %s) is %s', (zone, text, isEnd, expected) => {
+  ['Europe/Berlin', 'now-60d/d', 'start', '2026-10-24T22:00:00.000Z'],
+  ['Europe/Berlin', 'now-60d/d', 'end', '2026-10-25T22:59:59.999Z'],
+  ['America/New_York', 'now/y', 'end', '2027-01-01T04:59:59.999Z'],
+])('with timezone=%s in the URL, %s as the %s is %s', (zone, text, edge, expected) => {
   vi.stubGlobal('location', { search: `?timezone=${zone}` })
   onTestFinished(() => void vi.unstubAllGlobals())
-  expect(new Date(timeOf(text, now, isEnd)).toISOString()).toBe(expected)
+  expect(new Date(timeOf(text, now, edge)).toISOString()).toBe(expected)
 })
 
 it.each([
@@ -77,7 +77,7 @@ it.each([
   ['2028-02-29', 'now-1y', '2027-02-28'],
   ['2026-01-31', 'now+2M', '2026-03-31'],
 ])('on %s, %s stays within its month', (today, text, expected) => {
-  expect(new Date(timeOf(text, Date.parse(`${today}T12:00Z`), false)).toISOString().slice(0, 10)).toBe(expected)
+  expect(new Date(timeOf(text, Date.parse(`${today}T12:00Z`), 'start')).toISOString().slice(0, 10)).toBe(expected)
 })
 
 it.each([1, 2, 7, 30, 365])('%i days have no more points than the server allows', (days) => {
