@@ -237,13 +237,13 @@ const remoteWriteConfig = struct(
 export type RemoteWriteValue = ValueOf<typeof remoteWriteConfig>
 
 function checkQueue(queue: ValueOf<typeof queueConfig>, report: Report): void {
-  const say = (key: string, why: string): void => report(['queue_config', key], `remote write queue ${key} ${why}`)
-  if (queue.max_shards <= 0) say('max_shards', 'must be positive')
-  else if (queue.min_shards <= 0) say('min_shards', 'must be positive')
-  else if (queue.min_shards > queue.max_shards) say('min_shards', 'must not be greater than max_shards')
-  if (queue.max_samples_per_send <= 0) say('max_samples_per_send', 'must be positive')
-  if (queue.capacity <= 0) say('capacity', 'must be positive')
-  if (queue.max_backoff < queue.min_backoff) say('max_backoff', 'must not be less than min_backoff')
+  const reject = (key: string, why: string): void => report(['queue_config', key], `remote write queue ${key} ${why}`)
+  if (queue.max_shards <= 0) reject('max_shards', 'must be positive')
+  else if (queue.min_shards <= 0) reject('min_shards', 'must be positive')
+  else if (queue.min_shards > queue.max_shards) reject('min_shards', 'must not be greater than max_shards')
+  if (queue.max_samples_per_send <= 0) reject('max_samples_per_send', 'must be positive')
+  if (queue.capacity <= 0) reject('capacity', 'must be positive')
+  if (queue.max_backoff < queue.min_backoff) reject('max_backoff', 'must not be less than min_backoff')
 }
 
 const remoteReadConfig = struct(

@@ -124,9 +124,9 @@ export async function runExporter<const F extends readonly FlagSpec[] = readonly
   const { name, version, about } = options
   const table = tableOf(options)
   const parsed = parseFlags(table, process.argv.slice(2))
-  const say = (text: string): void => void process.stdout.write(`${text}\n`)
-  if (parsed.kind === 'help') return say(printFlagHelp(name, { about }, table))
-  if (parsed.kind === 'version') return say(`${name}, version ${version} (node ${process.version})`)
+  const printLine = (text: string): void => void process.stdout.write(`${text}\n`)
+  if (parsed.kind === 'help') return printLine(printFlagHelp(name, { about }, table))
+  if (parsed.kind === 'version') return printLine(`${name}, version ${version} (node ${process.version})`)
   const fail = (why: string): void => {
     process.stderr.write(`${name}: error: ${why}\n`)
     process.exitCode = 1

@@ -324,7 +324,7 @@ export class GroupState {
       // A partial sum would look complete
       if (vector.lacks !== undefined)
         throw new PromhiveError('UNAVAILABLE', `nothing is written: ${vector.lacks.join('; ')}`)
-      const samples = recordSamples(rule.options.name, rule.labels, vector, this.options.limit, rule.about)
+      const samples = recordSamples(rule.options.name, rule.labels, vector, this.options.limit, rule.metadataRule)
       rule.metadata = samples.metadata ?? rule.metadata
       return { samples, lacks: undefined, input }
     }

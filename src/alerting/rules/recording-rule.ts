@@ -20,7 +20,7 @@ export function recordSamples(
   labels: RulePairs,
   vector: QueryVector,
   limit: number,
-  about: MetadataRule = plainMetadata,
+  metadataRule: MetadataRule = plainMetadata,
 ): RuleSamples & Readonly<{ metadata: Metadata | null }> {
   const histograms: readonly (Histogram | null)[] | null = vector.histograms ?? null
   const own = mergePairs(labels, [metricNameLabel, name, metricTypeLabel, '', metricUnitLabel, ''])
@@ -28,9 +28,9 @@ export function recordSamples(
   let metadata: Metadata | null = null
   let changes = own
   for (let i = 0; i < vector.labels.length; i++) {
-    if (metadata === null || about.keepsSeries !== null) {
-      const next = recordedMetadata(about, vector.labels[i]!, histograms?.[i] ?? null)
-      if (about.isLabelled && (metadata?.type !== next.type || metadata.unit !== next.unit)) {
+    if (metadata === null || metadataRule.keepsSeries !== null) {
+      const next = recordedMetadata(metadataRule, vector.labels[i]!, histograms?.[i] ?? null)
+      if (metadataRule.isLabelled && (metadata?.type !== next.type || metadata.unit !== next.unit)) {
         const type = next.type === 'unknown' ? '' : next.type
         changes = mergePairs(own, [metricTypeLabel, type, metricUnitLabel, next.unit])
       }

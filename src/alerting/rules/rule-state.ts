@@ -38,7 +38,7 @@ export type Rule = {
   /** Whether the last query would have succeeded in a batch with those of other rules. */
   canBatch: boolean
   /** Determines the metadata of recorded samples. */
-  readonly about: MetadataRule
+  readonly metadataRule: MetadataRule
   /** Metadata of the samples that were written last. */
   metadata: Metadata | null
   /** Slot of the last evaluation that lacked samples; −Infinity if none has. */
@@ -98,7 +98,7 @@ export function* openRules(
       lastDependency: lastDependencyOf({ kind: rule.kind, name: rule.name, expr }, i),
       cost: 0,
       canBatch: false,
-      about: {
+      metadataRule: {
         given: rule.kind === 'record' ? (rule.metadata ?? null) : null,
         keepsSeries: flags.autoRecordingMetadata ? keepsSeries(expr) : null,
         isLabelled: flags.typeAndUnitLabels,
@@ -173,7 +173,7 @@ export function statusOf(rule: Rule): RuleStatus {
 
   const { alerting } = rule
   // `keepsSeries` is null unless the feature auto-recording-metadata is on
-  const showsMetadata = rule.metadata !== null && rule.about.keepsSeries !== null
+  const showsMetadata = rule.metadata !== null && rule.metadataRule.keepsSeries !== null
   if (alerting === null) return { kind: 'recording', ...shared, ...(showsMetadata && { metadata: rule.metadata! }) }
 
   const alerts: AlertStatus[] = []

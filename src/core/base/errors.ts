@@ -6,6 +6,7 @@ export const errorCodes = {
   BAD_REQUEST: { status: 400, api: 'bad_data' },
   PROMQL_PARSE: { status: 400, api: 'bad_data' },
   PROMQL_EXECUTION: { status: 422, api: 'execution' },
+  // Any deadline, also that of a connection or a request. Nodes send codes to each other, so the name has to stay.
   QUERY_TIMEOUT: { status: 503, api: 'timeout' },
   QUERY_CANCELED: { status: 499, api: 'canceled' },
   QUERY_LIMIT: { status: 422, api: 'execution' },

@@ -171,7 +171,7 @@ export function azureTokens(
     const url = `http://169.254.169.254/metadata/identity/oauth2/token?api-version=2018-02-01&${query}`
     return api.json<Token>(url, { headers: { metadata: 'true' }, timeoutMs: metadataTimeoutMs, isDirect: true })
   }
-  const ask = (api: Api): Promise<Token> => {
+  const requestToken = (api: Api): Promise<Token> => {
     switch (identity.kind) {
       case 'secret':
         return ofClient(api, identity.tenantId, { client_id: identity.clientId, client_secret: identity.secret })
@@ -204,7 +204,7 @@ export function azureTokens(
   const token = new Renewal<{ header: string; untilMs: number }>(clock, earlyMs)
   return async (api) => {
     const { header } = await token.current(async () => {
-      const given = await ask(api)
+      const given = await requestToken(api)
       if (!given.access_token) throw new PromhiveError('DISCOVERY', 'Azure gave no access token')
       return { header: `Bearer ${given.access_token}`, untilMs: endOf(given, clock.nowMs()) }
     })

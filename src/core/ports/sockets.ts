@@ -104,6 +104,11 @@ export interface Datagrams {
   close(): Promise<void>
 }
 
+/** The error of a connection that was not established in time, with Go's text. */
+export function dialTimeout(to: Address, timeoutMs: number): PromhiveError {
+  return new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(to)}: i/o timeout`, { timeoutMs })
+}
+
 /** Closes the stream if `work` takes longer than the deadline. Then rejects with QUERY_TIMEOUT. */
 export async function withDeadline<T>(
   clock: Clock,

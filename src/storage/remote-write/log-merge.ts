@@ -109,7 +109,7 @@ export class LogMerge {
   async next(): Promise<DecidedRecord | null> {
     let first: Source | null = null
     for (const source of this.#sources) {
-      if (source.head === null) await this.#fill(source)
+      if (source.head === null) await this.#readHead(source)
       if (source.head !== null && (first === null || source.headMs < first.headMs)) first = source
     }
     if (first === null) return null
@@ -120,7 +120,7 @@ export class LogMerge {
     return { shard: first.shard, record, decisions }
   }
 
-  async #fill(source: Source): Promise<void> {
+  async #readHead(source: Source): Promise<void> {
     const { shard } = source
     if (this.until !== null && source.next > this.until[shard]!) return
     const isOpened = source.records === null
@@ -134,7 +134,7 @@ export class LogMerge {
         source.records = null
         // The iterator may predate the newest records, so a new one is opened. If that is empty too, they have not
         // arrived yet.
-        return isOpened ? undefined : await this.#fill(source)
+        return isOpened ? undefined : await this.#readHead(source)
       }
       source.head = value
       source.headMs = appendedMsOf(value.bytes)

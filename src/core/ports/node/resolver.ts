@@ -43,7 +43,7 @@ export function nodeResolver({
       let failure: unknown = null
       for (const candidate of namesToTry(name, search, ndots)) {
         try {
-          const found = await servers.ask(candidate, type)
+          const found = await servers.query(candidate, type)
           // The name exists, possibly without such records, so no other names are tried
           if (found !== null) return found as unknown as readonly RecordOf[T][]
         } catch (thrown) {

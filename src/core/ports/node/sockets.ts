@@ -8,6 +8,7 @@ import type { TlsOptions } from '../../model/http-options.ts'
 import { unmapped } from '../../model/net/address.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
 import {
+  dialTimeout,
   printAddress,
   type Address,
   type ConnectOptions,
@@ -54,8 +55,7 @@ async function connect(options: ConnectOptions, files: CredentialFiles): Promise
     const socket = await openSocket({ host, port }, timeoutMs + 1_000, late.signal)
     return new NodeStream(tls === null ? socket : await handshake(socket, tls, [host]), files)
   } catch (thrown) {
-    if (late.signal.aborted)
-      throw new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(options)}: i/o timeout`, { timeoutMs })
+    if (late.signal.aborted) throw dialTimeout(options, timeoutMs)
     throw unavailable(thrown)
   } finally {
     clearTimeout(timer)

@@ -15,6 +15,7 @@ import {
   type Listener,
   type Sockets,
   type Stream,
+  dialTimeout,
 } from '../sockets.ts'
 
 /** Probabilities, and the range of the delay in each direction. */
@@ -150,10 +151,7 @@ class Wire implements SimulatedWire {
       await this.clock.sleep(this.delayMs())
       while (this.isCut(from, into)) {
         const left = deadline - this.clock.monotonicMs()
-        if (left <= 0)
-          throw new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(to)}: i/o timeout`, {
-            timeoutMs: options.timeoutMs,
-          })
+        if (left <= 0) throw dialTimeout(to, options.timeoutMs)
         await this.clock.sleep(Math.min(left, resendMs))
       }
     }

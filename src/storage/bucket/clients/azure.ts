@@ -57,7 +57,8 @@ export class AzureBucket implements Bucket {
     const pages = pagesOf({
       name: this.name,
       prefix: query.prefix,
-      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+      request: (position) =>
+        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body),
     })
     for await (const page of pages) yield below(this.#prefix, page)
@@ -65,7 +66,7 @@ export class AzureBucket implements Bucket {
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
     const headers = rangeHeader(range, 'x-ms-range')
-    const { body } = await this.#ask('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
+    const { body } = await this.#perform('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
     return wholePart(body, range, `${this.name}/${key}`)
   }
 
@@ -81,7 +82,7 @@ export class AzureBucket implements Bucket {
         'content-type': 'application/octet-stream',
         ...more,
       }
-      await this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs })
+      await this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs })
     }
     if (source.sizeBytes <= blockBytes)
       return write(source.read(0, source.sizeBytes), {}, { 'x-ms-blob-type': 'BlockBlob' })
@@ -100,7 +101,7 @@ export class AzureBucket implements Bucket {
   }
 
   async remove(key: string): Promise<void> {
-    await this.#ask('remove', { method: 'DELETE', key, headers: { 'x-ms-delete-snapshots': 'include' } })
+    await this.#perform('remove', { method: 'DELETE', key, headers: { 'x-ms-delete-snapshots': 'include' } })
   }
 
   close(): Promise<void> {
@@ -108,7 +109,7 @@ export class AzureBucket implements Bucket {
   }
 
   /** @param verb for messages: `cannot ‹verb› azure://…`. */
-  #ask(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
+  #perform(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
     return this.#client.run({
       verb,

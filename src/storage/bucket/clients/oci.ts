@@ -77,14 +77,15 @@ export class OciBucket implements Bucket {
     const pages = pagesOf({
       name: this.name,
       prefix: query.prefix,
-      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+      request: (position) =>
+        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body),
     })
     for await (const page of pages) yield below(this.#prefix, page)
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
-    const { body } = await this.#ask('read', {
+    const { body } = await this.#perform('read', {
       method: 'GET',
       key,
       headers: rangeHeader(range),
@@ -101,7 +102,7 @@ export class OciBucket implements Bucket {
         'content-md5': Buffer.from(md5(body)).toString('base64'),
         'content-type': 'application/octet-stream',
       }
-      return this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, folder)
+      return this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, folder)
     }
     if (source.sizeBytes <= partBytes) return void (await write(source.read(0, source.sizeBytes), {}))
     const object = this.#prefix + key
@@ -118,17 +119,21 @@ export class OciBucket implements Bucket {
         partsToCommit.push({ partNum, etag: headers['etag'] ?? '' })
       }
       const body = utf8Bytes(JSON.stringify({ partsToCommit }))
-      const committing = this.#ask('write', { method: 'POST', key, query: { uploadId }, body, signal, timeoutMs }, 'u')
+      const committing = this.#perform(
+        'write',
+        { method: 'POST', key, query: { uploadId }, body, signal, timeoutMs },
+        'u',
+      )
       await completed(committing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted
-      await this.#ask('remove', { method: 'DELETE', key, query: { uploadId } }, 'u').catch(() => {})
+      await this.#perform('remove', { method: 'DELETE', key, query: { uploadId } }, 'u').catch(() => {})
       throw thrown
     }
   }
 
   async remove(key: string): Promise<void> {
-    await this.#ask('remove', { method: 'DELETE', key })
+    await this.#perform('remove', { method: 'DELETE', key })
   }
 
   close(): Promise<void> {
@@ -136,11 +141,11 @@ export class OciBucket implements Bucket {
   }
 
   async #json<T>(verb: string, asked: ObjectRequest, folder?: 'u'): Promise<T> {
-    return parseJsonText(new TextDecoder().decode((await this.#ask(verb, asked, folder)).body)) as T
+    return parseJsonText(new TextDecoder().decode((await this.#perform(verb, asked, folder)).body)) as T
   }
 
   /** @param verb for messages: `cannot ‹verb› oci://…`. @param folder `o` has objects, `u` unfinished uploads. */
-  async #ask(verb: string, asked: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpResponse> {
+  async #perform(verb: string, asked: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpResponse> {
     const object = asked.key === '' ? '' : `/${encodeURIComponent(this.#prefix + asked.key)}`
     const url = `${await this.#bucketUrl()}/${folder}${object}`
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`

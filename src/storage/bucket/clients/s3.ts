@@ -66,7 +66,8 @@ export class S3Bucket implements Bucket {
     const pages = pagesOf({
       name: this.name,
       prefix: query.prefix,
-      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+      request: (position) =>
+        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body, listsByMarker),
     })
     for await (const page of pages) yield below(this.#prefix, page)
@@ -74,7 +75,7 @@ export class S3Bucket implements Bucket {
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
     const headers = { ...this.#dialect.contentHeaders, ...rangeHeader(range) }
-    const { body } = await this.#ask('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
+    const { body } = await this.#perform('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
     return wholePart(body, range, `${this.name}/${key}`)
   }
 
@@ -82,7 +83,7 @@ export class S3Bucket implements Bucket {
     const { partBytes, putHeaders, contentHeaders, checksumHeaders, timeoutMs } = this.#dialect
     if (partBytes > 0 && source.sizeBytes > partBytes) return this.#putInParts(key, source, partBytes, signal)
     const body = source.read(0, source.sizeBytes)
-    await this.#ask('write', {
+    await this.#perform('write', {
       method: 'PUT',
       key,
       headers: { ...putHeaders, ...contentHeaders, ...checksumHeaders(body) },
@@ -93,7 +94,7 @@ export class S3Bucket implements Bucket {
   }
 
   async remove(key: string): Promise<void> {
-    await this.#ask('remove', { method: 'DELETE', key })
+    await this.#perform('remove', { method: 'DELETE', key })
   }
 
   close(): Promise<void> {
@@ -103,7 +104,7 @@ export class S3Bucket implements Bucket {
   async #putInParts(key: string, source: UploadSource, partBytes: number, signal?: Cancellation): Promise<void> {
     const { putHeaders, contentHeaders, checksumHeaders, timeoutMs } = this.#dialect
     const headers = { ...putHeaders, ...contentHeaders }
-    const created = await this.#ask('write', { method: 'POST', key, query: { uploads: '' }, headers, signal })
+    const created = await this.#perform('write', { method: 'POST', key, query: { uploads: '' }, headers, signal })
     const uploadId = readXml(created.body, 'InitiateMultipartUploadResult').get('UploadId').text
     try {
       const parts: string[] = []
@@ -111,7 +112,7 @@ export class S3Bucket implements Bucket {
         const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
         const query = { partNumber: String(number), uploadId }
         const partHeaders = { ...contentHeaders, ...checksumHeaders(body) }
-        const response = await this.#ask('write', {
+        const response = await this.#perform('write', {
           method: 'PUT',
           key,
           query,
@@ -124,7 +125,7 @@ export class S3Bucket implements Bucket {
         parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${tag}</ETag></Part>`)
       }
       const body = utf8Bytes(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`)
-      const completing = this.#ask('write', {
+      const completing = this.#perform('write', {
         method: 'POST',
         key,
         query: { uploadId },
@@ -136,13 +137,13 @@ export class S3Bucket implements Bucket {
       await completed(completing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted
-      await this.#ask('remove', { method: 'DELETE', key, query: { uploadId } }).catch(() => {})
+      await this.#perform('remove', { method: 'DELETE', key, query: { uploadId } }).catch(() => {})
       throw thrown
     }
   }
 
   /** @param verb for messages: `cannot ‹verb› s3://…`. */
-  #ask(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
+  #perform(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
     const { client, mend } = this.#dialect
     return client.run({ verb, what, request: asked, send: () => this.#send(asked), mend })

@@ -95,7 +95,7 @@ export class SwiftBucket implements Bucket {
       name: this.name,
       prefix,
       request: (position) =>
-        this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }, container),
+        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }, container),
       decode: decodePage,
     })
   }
@@ -123,7 +123,7 @@ export class SwiftBucket implements Bucket {
   /** A response with the headers of an object. */
   async #firstByte(key: string, signal?: Cancellation): Promise<HttpResponse | 'missing' | 'empty'> {
     try {
-      return await this.#ask('read', { method: 'GET', key, headers: { range: 'bytes=0-0' }, signal })
+      return await this.#perform('read', { method: 'GET', key, headers: { range: 'bytes=0-0' }, signal })
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return 'missing'
       if (thrown instanceof PromhiveError && thrown.detail['status'] === 416) return 'empty'
@@ -132,7 +132,7 @@ export class SwiftBucket implements Bucket {
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
-    const { body } = await this.#ask('read', {
+    const { body } = await this.#perform('read', {
       method: 'GET',
       key,
       headers: rangeHeader(range),
@@ -148,7 +148,7 @@ export class SwiftBucket implements Bucket {
       const etag = hexOf(md5(body))
       // the server verifies the checksum; that of a list of parts would be another one
       const headers = { 'content-type': 'application/octet-stream', ...(Object.keys(query).length === 0 && { etag }) }
-      await this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, path)
+      await this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, path)
       return etag
     }
     const path = `${this.#options.container}/${this.#prefix}${key}`
@@ -164,7 +164,7 @@ export class SwiftBucket implements Bucket {
     }
     if (!isDynamic) return void (await write(path, utf8Bytes(JSON.stringify(parts)), { 'multipart-manifest': 'put' }))
     const headers = { 'x-object-manifest': encodePath(`${container}/${partsPrefix}`) }
-    await this.#ask('write', { method: 'PUT', key, headers, body: new Uint8Array(0), signal, timeoutMs })
+    await this.#perform('write', { method: 'PUT', key, headers, body: new Uint8Array(0), signal, timeoutMs })
   }
 
   async remove(key: string): Promise<void> {
@@ -172,7 +172,11 @@ export class SwiftBucket implements Bucket {
     const first = await this.#firstByte(key)
     const headers = typeof first === 'string' ? {} : first.headers
     const isStatic = headers['x-static-large-object']?.toLowerCase() === 'true'
-    await this.#ask('remove', { method: 'DELETE', key, ...(isStatic && { query: { 'multipart-manifest': 'delete' } }) })
+    await this.#perform('remove', {
+      method: 'DELETE',
+      key,
+      ...(isStatic && { query: { 'multipart-manifest': 'delete' } }),
+    })
     const [container, ...path] = decodeURIComponent(headers['x-object-manifest'] ?? '').split('/')
     // only parts where this program and Thanos put them: another prefix may be that of other objects
     if (path.join('/').startsWith(partsFolder) && path.length > 2)
@@ -181,7 +185,7 @@ export class SwiftBucket implements Bucket {
 
   async #removeParts(key: string, container: string, prefix: string): Promise<void> {
     for await (const page of this.#pages(container, prefix))
-      for (const part of page) await this.#ask('remove', { method: 'DELETE', key }, `${container}/${part.key}`)
+      for (const part of page) await this.#perform('remove', { method: 'DELETE', key }, `${container}/${part.key}`)
   }
 
   close(): Promise<void> {
@@ -192,7 +196,7 @@ export class SwiftBucket implements Bucket {
    * @param verb for messages: `cannot ‹verb› swift://…`.
    * @param path container and object; default: those of the key.
    */
-  #ask(verb: string, asked: ObjectRequest, path?: string): Promise<HttpResponse> {
+  #perform(verb: string, asked: ObjectRequest, path?: string): Promise<HttpResponse> {
     const { key } = asked
     const what = `${this.name}${key === '' ? '' : `/${key}`}`
     const place = path ?? `${this.#options.container}${key === '' ? '' : `/${this.#prefix}${key}`}`

@@ -55,8 +55,8 @@ export async function localSeries(
       return wanted.map((one) => () => {
         const [first, ...others] = byLabels.get(labelsKey(one)) ?? []
         if (first === undefined) return null
-        fill(columns, first)
-        for (const other of others) mergeInto(columns, fill(more, other))
+        copyInto(columns, first)
+        for (const other of others) mergeInto(columns, copyInto(more, other))
         return columns
       })
     },
@@ -81,7 +81,7 @@ export function matchersOf(series: readonly Labels[]): Matcher[] {
   }).filter(({ value }) => value.length <= patternLengthMax)
 }
 
-function fill(columns: SampleColumns, { times, values, histograms, startTimes }: SeriesColumns): SampleColumns {
+function copyInto(columns: SampleColumns, { times, values, histograms, startTimes }: SeriesColumns): SampleColumns {
   columns.clear()
   columns.reserve(times.length)
   columns.length = times.length

@@ -289,7 +289,7 @@ export class HistoryQueries {
       ({ isForCost }) => (isForCost ? 'costly' : 'coarse'),
     )
 
-    const about = (ranges: readonly TimeRange[] = [], what: string): string[] =>
+    const rangeWarnings = (ranges: readonly TimeRange[] = [], what: string): string[] =>
       ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
     const doubled =
       scope.isRule === true
@@ -302,14 +302,14 @@ export class HistoryQueries {
       ),
       lacks: lacksOf(missing.flat()),
       warnings: [
-        ...about(doubled, 'may be counted twice, under former external labels too: see the page History'),
-        ...about(tooCoarse, 'are left out: they are coarser than max_source_resolution'),
-        ...about(
+        ...rangeWarnings(doubled, 'may be counted twice, under former external labels too: see the page History'),
+        ...rangeWarnings(tooCoarse, 'are left out: they are coarser than max_source_resolution'),
+        ...rangeWarnings(
           costly,
           'are downsampled, because they exceed --query.raw-samples-max: max_source_resolution=0s reads the raw ones',
         ),
       ],
-      infos: about(coarse, 'are downsampled'),
+      infos: rangeWarnings(coarse, 'are downsampled'),
     }
   }
 

@@ -19,8 +19,10 @@ export function rankOf(labels: LabelSet): number {
   return harmless.test(severity) ? 5 : known < 0 ? 2.5 : known
 }
 
+export const isInformational = (labels: LabelSet): boolean => harmless.test(labels['severity'] ?? '')
+
 /** How a firing alert is shown: as bad, as a warning, or neutral. An alert without a severity counts as bad. */
 export function levelOf(labels: LabelSet): 'bad' | 'warning' | 'off' {
-  const rank = rankOf(labels)
-  return rank === 5 ? 'off' : rank === 2 ? 'warning' : 'bad'
+  if (isInformational(labels)) return 'off'
+  return rankOf(labels) === 2 ? 'warning' : 'bad'
 }

@@ -27,12 +27,12 @@ const states = {
 const shownState = ({ state, scrapePools, targets }: Resource): keyof typeof states =>
   state === 'used' && scrapePools.length > 0 && targets === 0 ? 'idle' : state
 
-/** `off` if the server reads no resources. */
-async function loadMonitors(signal: AbortSignal): Promise<MonitorsStatus | 'off'> {
+/** `disabled` if the server reads no resources. */
+async function loadMonitors(signal: AbortSignal): Promise<MonitorsStatus | 'disabled'> {
   try {
     return (await callApi<MonitorsStatus>('api/promhive/monitors', {}, signal)).data
   } catch (thrown) {
-    if (thrown instanceof ApiFailure && thrown.kind === 'not_found') return 'off'
+    if (thrown instanceof ApiFailure && thrown.kind === 'not_found') return 'disabled'
     throw thrown
   }
 }
@@ -41,14 +41,14 @@ export default function MonitorsPage() {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('state')
   const { answer } = useLoad('monitors', loadMonitors, { everyMs: 10_000 })
-  const { problems, resources } = answer === null || answer === 'off' ? { problems: [], resources: [] } : answer
+  const { problems, resources } = answer === null || answer === 'disabled' ? { problems: [], resources: [] } : answer
   const found = resources.filter(
     (resource) =>
       (chosen.length === 0 || chosen.includes(shownState(resource))) &&
       matches(search, `${resource.kind} ${resource.namespace}/${resource.name} ${resource.reason}`),
   )
   const [shown, more] = useFirst(found, 200, 500)
-  if (answer === 'off')
+  if (answer === 'disabled')
     return (
       <>
         <PageHeader title="Monitors" />

@@ -30,28 +30,29 @@ export function SavedQueries({ exprs, open, close }: Props) {
   const [problem, setProblem] = useState('')
   const [gone, setGone] = useState<NamedQuery | null>(null)
   const typed = exprs.filter((expr) => expr.trim() !== '')
-  const say = (text: string, wrong = ''): void => {
+  const showOutcome = ({ remark = '', problem = '' }): void => {
     setAll(namedQueries())
-    setRemark(text)
-    setProblem(wrong)
+    setRemark(remark)
+    setProblem(problem)
     setGone(null)
   }
   const save = (query: NamedQuery): void => {
-    if (nameQuery(query)) say(`“${query.name}” is saved in this browser.`)
-    else say('', 'The query is not saved: the storage of this browser is full.')
+    if (nameQuery(query)) showOutcome({ remark: `“${query.name}” is saved in this browser.` })
+    else showOutcome({ problem: 'The query is not saved: the storage of this browser is full.' })
   }
   const take = async (): Promise<void> => {
     const chosen = file.current?.files?.[0]
     if (chosen === undefined) return
     const outcome = importQueries(await chosen.text())
     file.current!.value = ''
-    if (typeof outcome === 'string') say('', outcome)
+    if (typeof outcome === 'string') showOutcome({ problem: outcome })
     else
-      say(
-        outcome === 0
-          ? 'The file has no new queries.'
-          : `Imported ${countText(outcome)} ${outcome === 1 ? 'query' : 'queries'}.`,
-      )
+      showOutcome({
+        remark:
+          outcome === 0
+            ? 'The file has no new queries.'
+            : `Imported ${countText(outcome)} ${outcome === 1 ? 'query' : 'queries'}.`,
+      })
   }
   const shown = all.filter((one) => matches(search, [one.name, ...one.exprs].join(' ')))
   const isKnown = all.some((one) => one.name === name.trim())
@@ -109,7 +110,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
               label={`Delete ${one.name}`}
               onClick={() => {
                 forgetQuery(one.name)
-                say(`“${one.name}” is deleted.`)
+                showOutcome({ remark: `“${one.name}” is deleted.` })
                 setGone(one)
               }}
             />

@@ -132,15 +132,21 @@ it.each([
   },
 ])('the metadata of a recording $name', ({ expression, given, isWorkedOut, isLabelled, series, metadata }) => {
   const { expr } = readExpression(expression, allFeatures)
-  const about = { given, keepsSeries: isWorkedOut ? keepsSeries(expr) : null, isLabelled }
-  const recorded = recordSamples('r', [], stored, 0, about)
+  const metadataRule = { given, keepsSeries: isWorkedOut ? keepsSeries(expr) : null, isLabelled }
+  const recorded = recordSamples('r', [], stored, 0, metadataRule)
   expect([recorded.labels.map(printSeries), recorded.metadata]).toEqual([[series], metadata])
 })
 
 it('a native histogram is recorded as one', () => {
   const histogram = { counterReset: 3 }
-  const about = { given: { type: 'counter', unit: '', help: '' }, keepsSeries: true, isLabelled: true }
-  const recorded = recordSamples('r', [], { ...vectorOf([{ __name__: 'x' }, 0]), histograms: [histogram] }, 0, about)
+  const metadataRule = { given: { type: 'counter', unit: '', help: '' }, keepsSeries: true, isLabelled: true }
+  const recorded = recordSamples(
+    'r',
+    [],
+    { ...vectorOf([{ __name__: 'x' }, 0]), histograms: [histogram] },
+    0,
+    metadataRule,
+  )
   expect(recorded.labels.map(printSeries)).toEqual(['r{__type__="gaugehistogram"}'])
 })
 

@@ -24,7 +24,7 @@ it.each([
   [{ data: 'loading' }, 'off: Checking …'],
   [{ data: 'uncertain' }, 'warning: The state is unknown: some data is missing or outdated'],
   [{ data: 'uncertain', alerts: ['bad'] }, 'bad: 1 alert firing. Some data is missing or outdated'],
-  [{ alerts: ['warning', 'off'] }, 'warning: 2 alerts firing'],
+  [{ alerts: ['warning', 'suppressed'] }, 'warning: 2 alerts firing'],
   [{ alerts: ['warning'], targets: { ...well.targets, down: 2 } }, 'bad: 1 alert firing, 2 targets down'],
   [{ sites: { total: 2, down: 1, missing: 1 } }, 'bad: 1 site down, 1 site without data'],
   [{ nodesUnresponsive: 1, rules: { ...well.rules, failing: 1 } }, 'bad: 1 node unresponsive, 1 rule failing'],

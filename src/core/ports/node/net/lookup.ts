@@ -52,10 +52,10 @@ export async function addressesOf(host: string): Promise<string[]> {
 
 /** Asks for addresses of both families. Returns [] if the name does not exist. */
 async function askBoth(resolver: Resolver, host: string): Promise<readonly string[]> {
-  const ask = async (type: 'A' | 'AAAA'): Promise<readonly string[]> =>
+  const query = async (type: 'A' | 'AAAA'): Promise<readonly string[]> =>
     (await resolver.resolve(host, type)).map(({ address }) => address)
   const responses: (readonly string[])[] = []
-  const asked = [ask('A'), ask('AAAA')].map(async (one) => void responses.push(await one))
+  const asked = [query('A'), query('AAAA')].map(async (one) => void responses.push(await one))
   let timer: NodeJS.Timeout | undefined
   const first = Promise.any(asked).then(
     () => new Promise<void>((resolve) => (timer = setTimeout(resolve, secondResponseMs).unref())),

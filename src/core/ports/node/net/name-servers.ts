@@ -36,7 +36,7 @@ export class NameServers {
    * Null if the name does not exist; [] if it has no such records. Rejects with the error of the first server that
    * could be reached.
    */
-  async ask(text: string, type: RecordType): Promise<readonly DnsRecord[] | null> {
+  async query(text: string, type: RecordType): Promise<readonly DnsRecord[] | null> {
     const name = dnsName(text)
     if (name === null) throw dnsError('EBADNAME', 'invalid name')
     let left = this.#servers.toSorted((a, b) => Number(isAside(a)) - Number(isAside(b)))

@@ -84,7 +84,7 @@ export class SegmentReader {
     const last = Math.ceil((offset + length) / checkedBytes)
     const start = offset - (offset % checkedBytes)
     const end = Math.min(this.#length, last * checkedBytes)
-    if (start < this.#start || end > this.#end) this.#fill(start, end)
+    if (start < this.#start || end > this.#end) this.#readIntoBuffer(start, end)
     if (start < this.#checkedStart || start > this.#checkedEnd) this.#checkedStart = this.#checkedEnd = start
     const before = this.#checksums[this.#checkedEnd / checkedBytes]
     if (crc32cOfView(this.view, this.#checkedEnd - this.#start, end - this.#start, before) !== this.#checksums[last])
@@ -97,7 +97,7 @@ export class SegmentReader {
     this.#file.close()
   }
 
-  #fill(start: number, end: number): void {
+  #readIntoBuffer(start: number, end: number): void {
     const capacity = Math.max(readBytes, end - start)
     if (capacity + lookAheadBytes !== this.bytes.length)
       this.view = viewOf((this.bytes = new Uint8Array(capacity + lookAheadBytes)))

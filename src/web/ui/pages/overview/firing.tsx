@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks'
 import type { HistoryResponse } from '../../../../../protocols/http/decision-responses.ts'
 import type { RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { deliveries, lostMessages } from '../../alerts/alerts-of-alertmanager.ts'
-import { levelOf } from '../../alerts/severity.ts'
+import { isInformational } from '../../alerts/severity.ts'
 import { useKnown } from '../../alerts/use-known.ts'
 import { State } from '../../design/state.tsx'
 import { useLater } from '../../navigation/later.ts'
@@ -72,7 +72,7 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
   // Loaded while the server responds
   const AlertLines = useLater(async () => (await import('../alerts/alert-lines.tsx')).AlertLines)
   // A heartbeat such as `Watchdog` fires while everything works
-  const isCalm = firing.every(({ alert }) => levelOf(alert.labels) === 'off')
+  const isCalm = firing.every(({ alert }) => isInformational(alert.labels))
   return (
     <>
       <DeadReceivers history={history?.data} />

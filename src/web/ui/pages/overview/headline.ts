@@ -6,8 +6,8 @@ import { countText } from '../../text.ts'
 export type Health = Readonly<{
   /** `uncertain`: some data has failed to load, is outdated or has gaps. */
   data: 'reliable' | 'loading' | 'uncertain'
-  /** The levels of firing alerts, without informational ones. Suppressed alerts are `off`. */
-  alerts: readonly ('bad' | 'warning' | 'off')[]
+  /** The firing alerts, without informational ones. */
+  alerts: readonly ('bad' | 'warning' | 'suppressed')[]
   rules: Readonly<{ total: number; failing: number; unevaluated: number }>
   targets: Readonly<{ total: number; down: number; unknown: number }>
   sites: Readonly<{ total: number; down: number; missing: number }>

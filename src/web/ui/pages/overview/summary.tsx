@@ -5,7 +5,7 @@ import type {
   TargetsOverview,
   WireSeries,
 } from '../../../../../protocols/http/prometheus-responses.ts'
-import { levelOf } from '../../alerts/severity.ts'
+import { isInformational, levelOf } from '../../alerts/severity.ts'
 import { Icon } from '../../design/icon.tsx'
 import { stateIcons, type StateKind } from '../../design/state.tsx'
 import type { Point } from '../../graphs/columns.ts'
@@ -17,7 +17,6 @@ import { countText, queryLink } from '../../text.ts'
 import { combined, tag } from './combined-query.ts'
 import type { useAlerts } from './firing.tsx'
 import { headlineOf, type Health } from './headline.ts'
-import { alertLevel } from './machine-rows.ts'
 import type { useMachines } from './machines.tsx'
 import styles from './overview-summary.module.css'
 import type { useSites } from './sites.tsx'
@@ -50,7 +49,7 @@ export function Summary(props: Props) {
   const health = healthOf(props, totals, hive)
   const { level, text } = headlineOf(health)
   const pending = alerts.all.length - alerts.firing.length
-  const suppressed = health.alerts.filter((one) => one === 'off').length
+  const suppressed = health.alerts.filter((one) => one === 'suppressed').length
   const scraped = totalOf(totals, 'series')
   return (
     <section class={styles.summary} aria-label="Summary">
@@ -72,7 +71,7 @@ export function Summary(props: Props) {
             .join(' ')}
           level={health.alerts.includes('bad') ? 'bad' : 'warning'}
           source={alerts.loaded}
-          points={sumOf(trends('alerts').filter(({ metric }) => levelOf(metric) !== 'off'))}
+          points={sumOf(trends('alerts').filter(({ metric }) => !isInformational(metric)))}
           range={range}
         />
         <Tile
@@ -127,15 +126,13 @@ function downAmong(
 const totalOf = ({ answer }: LoadedApi<SeriesData>, name: string): number =>
   Number(answer?.data.result.find(({ metric }) => metric[tag] === name)?.value?.[1] ?? 0)
 
-/**
- * The page of targets lacks those of agents. The query has a range, or it would be evaluated at the end of the chosen
- * one.
- */
+/** Where to see the `count` targets that are down. */
 function targetsLink(count: number, { answer }: LoadedApi<TargetsOverview>): string {
   if (count === 0) return 'targets'
-  return count > (answer?.data.counts.down ?? 0)
-    ? `${queryLink('up == 0', 'table')}&g0.range_input=1h`
-    : 'targets?health=down'
+  if (count <= (answer?.data.counts.down ?? 0)) return 'targets?health=down'
+
+  // Only a query finds the targets of agents. Its own range ends now, whereas the page's range may end in the past.
+  return `${queryLink('up == 0', 'table')}&g0.range_input=1h`
 }
 
 function healthOf(
@@ -143,21 +140,12 @@ function healthOf(
   totals: LoadedApi<SeriesData>,
   hive: LoadedApi<AlertCounts>,
 ): Health {
-  const unreliable = [alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive].filter(
-    (one) => one.isWanted && !isReliable(one),
-  )
   const count = <T,>(all: readonly T[], name: keyof T, value: string): number =>
     all.filter((one) => one[name] === value).length
   const { up = 0, down: failed = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
   return {
-    data:
-      unreliable.length === 0
-        ? 'reliable'
-        : unreliable.every(({ state }) => state === 'loading')
-          ? 'loading'
-          : 'uncertain',
-    // A heartbeat such as `Watchdog` fires while everything works
-    alerts: alerts.firing.filter(({ alert }) => levelOf(alert.labels) !== 'off').map(alertLevel),
+    data: reliabilityOf([alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive]),
+    alerts: alertsOf(alerts),
     rules: {
       total: alerts.rules.length,
       failing: count(alerts.rules, 'health', 'err'),
@@ -177,6 +165,22 @@ function healthOf(
     machinesMissing: count(machines.all, 'state', 'missing'),
     nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,
   }
+}
+
+function reliabilityOf(sources: readonly Loaded<unknown>[]): Health['data'] {
+  const unreliable = sources.filter((one) => one.isWanted && !isReliable(one))
+  if (unreliable.length === 0) return 'reliable'
+  return unreliable.every(({ state }) => state === 'loading') ? 'loading' : 'uncertain'
+}
+
+/** Leaves out informational alerts, because a heartbeat such as `Watchdog` fires while everything works. */
+function alertsOf({ firing }: Props['alerts']): Health['alerts'] {
+  return firing
+    .filter(({ alert }) => !isInformational(alert.labels))
+    .map(({ alert, fate }) => {
+      if (fate !== 'active') return 'suppressed'
+      return levelOf(alert.labels) === 'bad' ? 'bad' : 'warning'
+    })
 }
 
 function sumOf(all: readonly WireSeries[]): readonly Point[] {
@@ -208,6 +212,7 @@ function Tile({ title, link, count, note, level, source, points, range }: TilePr
   const state = isPositive ? level : undefined
   // A zero is good news, which needs reliable data
   const isKnown = isPositive || isReliable(source)
+  const placeholder = source.state === 'loading' ? '–' : '?'
   return (
     <a
       class={styles.tile}
@@ -217,7 +222,7 @@ function Tile({ title, link, count, note, level, source, points, range }: TilePr
     >
       <span>{title}</span>
       <span>
-        <b>{isKnown && count !== null ? countText(count) : source.state === 'loading' ? '–' : '?'}</b> {isKnown && note}
+        <b>{isKnown && count !== null ? countText(count) : placeholder}</b> {isKnown && note}
       </span>
       <Sparkline class={styles.trend} points={points} range={range} high={2} level={state} text={countText} isInLink />
     </a>

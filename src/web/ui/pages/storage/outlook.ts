@@ -24,7 +24,7 @@ export function spanText(ms: number): string {
   return counted(Math.max(1, Math.round(ms / 60_000)), 'minute')
 }
 
-const about = (ms: number): string => (ms > 100 * yearMs ? 'more than 100 years' : `about ${spanText(ms)}`)
+const roughSpanText = (ms: number): string => (ms > 100 * yearMs ? 'more than 100 years' : `about ${spanText(ms)}`)
 
 export function outlookOf(data: Pick<StorageData, 'disk' | 'forecast' | 'retention' | 'hasBucket'>): Outlook {
   const { disk, forecast, retention, hasBucket } = data
@@ -46,8 +46,8 @@ export function outlookOf(data: Pick<StorageData, 'disk' | 'forecast' | 'retenti
   if (fullInMs !== null)
     return {
       kind: fullInMs < urgentMs ? 'bad' : 'warning',
-      title: `The disk will be full in ${about(fullInMs)}.`,
-      detail: `${need}There is room for ${bytesText(roomBytes)}, or ${about(fitsMs)}. Lower the retention, or enlarge the disk.`,
+      title: `The disk will be full in ${roughSpanText(fullInMs)}.`,
+      detail: `${need}There is room for ${bytesText(roomBytes)}, or ${roughSpanText(fitsMs)}. Lower the retention, or enlarge the disk.`,
     }
 
   const bucket = hasBucket ? ' Older samples are read from the bucket.' : ''
@@ -55,13 +55,13 @@ export function outlookOf(data: Pick<StorageData, 'disk' | 'forecast' | 'retenti
     return {
       kind: 'good',
       title: `The retention of ${time} fits.`,
-      detail: `At the present growth, there is room for ${about(fitsMs)}.${bucket}`,
+      detail: `At the present growth, there is room for ${roughSpanText(fitsMs)}.${bucket}`,
     }
 
   const losesSamples = retention.timeMs > 0 && !hasBucket
   return {
     kind: losesSamples ? 'warning' : 'good',
-    title: `The size limit of ${bytesText(retention.sizeBytes)} keeps ${about(fitsMs)}.`,
+    title: `The size limit of ${bytesText(retention.sizeBytes)} keeps ${roughSpanText(fitsMs)}.`,
     detail: losesSamples ? `${need}Raise the limit to keep all of it.` : `The disk has room for it.${bucket}`,
   }
 }
