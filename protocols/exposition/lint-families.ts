@@ -1,8 +1,8 @@
 // Groups an exposition by families, for linting.
-import { readTextEntries, plainReading } from '../../../../protocols/exposition/entries.ts'
-import type { MetricType } from '../../../core/model/metadata.ts'
-import { labelsKey, labelValue, metricName, withoutLabels } from '../../../core/model/labels.ts'
-import type { Labels } from '../../../core/model/labels.ts'
+import { readTextEntries, plainReading } from './entries.ts'
+import type { MetricType } from '../../src/core/model/metadata.ts'
+import { labelsKey, labelValue, metricName, withoutLabels } from '../../src/core/model/labels.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
 
 export type MetricFamily = {
   readonly name: string

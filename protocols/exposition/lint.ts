@@ -1,7 +1,7 @@
 // Finds problems in names, labels and help texts of metrics. Source: prometheus/client_golang promlint.
-import { appendAll } from '../../../core/base/append-all.ts'
-import { compareText, labelPairs, labelsKey } from '../../../core/model/labels.ts'
-import type { MetricFamily } from './metric-families.ts'
+import { appendAll } from '../../src/core/base/append-all.ts'
+import { compareText, labelPairs, labelsKey } from '../../src/core/model/labels.ts'
+import type { MetricFamily } from './lint-families.ts'
 
 export type LintProblem = Readonly<{ metric: string; text: string }>
 

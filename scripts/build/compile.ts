@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { freePort } from '../../src/cli/free-port.ts'
+import { freePort } from '../../src/core/ports/node/net/free-port.ts'
 
 /** @param target the directory dist/ next to src/. */
 export async function compile(target: string): Promise<void> {

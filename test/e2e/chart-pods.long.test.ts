@@ -3,7 +3,7 @@
 import bcrypt from 'bcryptjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
-import { mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
+import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { serverCertificate, serverKey } from '../support/certificates.ts'
 import { startPods } from '../support/kubernetes/chart-pods.ts'

@@ -3,7 +3,7 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { isMap, mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
+import { isMap, mergeValues } from '../../src/config/chart/helm-values.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
 import {
   argsOf,

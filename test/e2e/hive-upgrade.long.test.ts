@@ -3,8 +3,8 @@
 // must have the release's commit. The scenario bounds the gaps in scrapes and evaluations, so it needs a machine that
 // runs nothing else.
 import { afterAll, expect, it } from 'vitest'
-import { ownLauncher } from '../../src/cli/chaos/installation.ts'
-import { runScenario } from '../../src/cli/chaos/scenario.ts'
+import { ownLauncher } from '../../src/simulation/chaos/installation.ts'
+import { runScenario } from '../../src/simulation/chaos/scenario.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'

@@ -1,7 +1,7 @@
 // A hive with the default jobs and rules, whose nodes get a tenth of a core each.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
+import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { Installation, skipped, stepMs } from '../support/kubernetes/installation.ts'
 import { expectNothingLost, startWorkload, workloadValues } from '../support/kubernetes/workload-checks.ts'
 

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
+import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { imageValues, Installation, patiently, skipped, stepMs } from '../support/kubernetes/installation.ts'
 import {
   expectNoFalseAlerts,

@@ -1,6 +1,6 @@
 // The life of a default installation, under writes and outages. Each test continues from the one before.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
+import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { Installation, patiently, skipped, stepMs } from '../support/kubernetes/installation.ts'
 import {
   expectNoFalseAlerts,

@@ -2,7 +2,7 @@
 // name them.
 import { globSync, readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { readableMetas } from '../../src/cli/tool/tsdb/block-sources.ts'
+import { readableMetas } from '../../src/storage/offline/export/block-sources.ts'
 import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { isDense } from '../../src/storage/tsdb/block/meta.ts'
 import { chunkEncoding } from '../../src/storage/tsdb/chunks/decode.ts'

@@ -2,7 +2,7 @@
 // real older programs.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shards/shared/operations.ts'
-import { OwnHead } from '../../src/cli/tool/tsdb/head.ts'
+import { OwnHead } from '../../src/storage/offline/head.ts'
 import { compareText, labelsFromObject, printLabels } from '../../src/core/model/labels.ts'
 import { compileMatchers } from '../../src/core/model/matching.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { freePortBetween } from '../../src/cli/free-port.ts'
+import { freePortBetween } from '../../src/core/ports/node/net/free-port.ts'
 
 const running = new Set<ChildProcess>()
 process.on('exit', () => {

@@ -2,7 +2,7 @@
 // must page about as soon as it does from a real Prometheus on a machine that never fails.
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { clusterStatus } from '../../src/cli/chaos/node-api.ts'
+import { clusterStatus } from '../../src/simulation/chaos/node-api.ts'
 import { seconds } from '../support/machines/comparison.ts'
 import { ports, startJoined, untilReady, withManagedNats } from '../support/machines/deployment.ts'
 import type { Machine } from '../support/machines/machine.ts'

@@ -1,7 +1,7 @@
 // Whole machines fail under a hive and a real pair of Prometheus and Alertmanager. ROWS='16 shards: m1 (dies|fills)'
 // selects rows.
 import { afterAll, describe, it } from 'vitest'
-import { whyNoSlowDisk } from '../../src/cli/chaos/slow-disk.ts'
+import { whyNoSlowDisk } from '../../src/simulation/chaos/slow-disk.ts'
 import { isLong } from '../support/long-tests.ts'
 import { withSeparateNats } from '../support/machines/deployment.ts'
 import * as events from '../support/machines/events.ts'

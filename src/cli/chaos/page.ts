@@ -1,7 +1,7 @@
 // Writes the report as a single HTML page: figures, and a timeline of the events in each scenario.
 import { cells, titles } from './report.ts'
-import type { Result } from './scenario.ts'
-import type { TimelineEvent } from './timeline.ts'
+import type { Result } from '../../simulation/chaos/scenario.ts'
+import type { TimelineEvent } from '../../simulation/chaos/timeline.ts'
 
 const escaped: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }
 const html = (text: string): string => text.replace(/[&<>"]/g, (letter) => escaped[letter]!)

@@ -1,8 +1,8 @@
 // The report of several scenarios as text: a line for each, and the broken promises.
 import { appendAll } from '../../core/base/append-all.ts'
 import { largest } from '../../core/base/extremes.ts'
-import type { Figures } from './findings.ts'
-import type { Result } from './scenario.ts'
+import type { Figures } from '../../simulation/chaos/findings.ts'
+import type { Result } from '../../simulation/chaos/scenario.ts'
 
 const names: readonly (readonly [name: keyof Figures, title: string])[] = [
   ['acknowledged', 'acknowledged'],

@@ -4,8 +4,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Child } from './children.ts'
-import { onPath } from './on-path.ts'
+import { Child } from '../../simulation/chaos/children.ts'
+import { onPath } from '../../simulation/chaos/on-path.ts'
 
 const startMsMax = 60_000
 const pollEveryMs = 50

@@ -1,7 +1,7 @@
 // The addresses on which a new server listens, and at which it is reached.
 import { hostname } from 'node:os'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { isFree } from '../free-port.ts'
+import { isFree } from '../../core/ports/node/net/free-port.ts'
 import { wellKnownPorts } from './exporters.ts'
 
 /** A loopback address with the usual port, or with a later one if another program, such as a Prometheus, has that. */

@@ -22,7 +22,7 @@ import { addressOf, checkApplicant, checkPorts, findMember, tableOf } from '../.
 import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
-import { isFree } from '../free-port.ts'
+import { isFree } from '../../core/ports/node/net/free-port.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { blackbox, createServiceUser, unitFiles } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'

@@ -6,7 +6,7 @@ import { expiredUntilMs } from '../../storage/retention/expiry-record.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { readMeta, type BlockMeta } from '../../storage/tsdb/block/meta.ts'
 import { isIntactBlock } from '../../storage/tsdb/block/verify.ts'
-import { hasSourcesOf, readableMetas } from '../tool/tsdb/block-sources.ts'
+import { hasSourcesOf, readableMetas } from '../../storage/offline/export/block-sources.ts'
 
 /**
  * Returns a test of whether a block in Prometheus' directory `old` has an intact copy in Promhive's directory `own`, or

@@ -14,7 +14,7 @@ import {
   type Claim,
 } from '../../storage/bucket/identity/claims.ts'
 import { lineageOf } from '../../storage/bucket/identity/lineage.ts'
-import { isKnown } from './bucket-rename-check.ts'
+import { isKnown } from '../../storage/bucket/identity/rename-check.ts'
 import { labelsEqual, printLabels, type Labels } from '../../core/model/labels.ts'
 import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'

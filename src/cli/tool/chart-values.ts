@@ -1,11 +1,11 @@
 // `promhive tool chart-values`: converts values of the chart kube-prometheus-stack to those of Promhive's chart,
 // and explains what has no counterpart.
-import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { decodeText } from '../../../core/base/text-file.ts'
-import { exitCodes } from '../check/io.ts'
-import { isMap, printValues, readValues, type Values } from './helm-values.ts'
-import { counterparts, leftOut } from './stack-values.ts'
-import type { ToolIo } from '../tool-io.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { exitCodes } from './check/io.ts'
+import { isMap, printValues, readValues, type Values } from '../../config/chart/helm-values.ts'
+import { counterparts, leftOut } from '../../config/chart/stack-values.ts'
+import type { ToolIo } from './tool-io.ts'
 
 type Reason = Readonly<{ path: string; why: string }>
 

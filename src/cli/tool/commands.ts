@@ -75,7 +75,7 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
     program,
     'chart-values <file>',
     "Converts values of the Helm chart kube-prometheus-stack to values of Promhive's chart, and lists those without a counterpart.",
-    async (file: string) => (await import('./chart/chart-values.ts')).chartValues(file, io),
+    async (file: string) => (await import('./chart-values.ts')).chartValues(file, io),
   )
   verb(
     program,

@@ -9,7 +9,7 @@ import { checkPartsRun, settingsOf, type Settings } from '../../server/prometheu
 import type { GivenFlag, TrialArguments } from '../../analysis/trial/flags.ts'
 import { featuresOf } from '../../analysis/trial/obstacles.ts'
 import type { PrometheusFacts } from '../../analysis/trial/source/prometheus.ts'
-import { freePort } from '../free-port.ts'
+import { freePort } from '../../core/ports/node/net/free-port.ts'
 
 /** `scrapes`: the trial scrapes targets itself. `switchedOff`: the given flags that are not applied. */
 export type TrialSettings = Readonly<{ settings: Settings; scrapes: boolean; switchedOff: readonly Remark[] }>

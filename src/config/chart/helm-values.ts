@@ -1,9 +1,9 @@
 // Reads, merges and prints values as Helm does. Its YAML is version 1.1, in which `no` is a boolean.
-import { PromhiveError } from '../../../core/base/errors.ts'
-import { DumpMap, printYaml, type Dump } from '../../../core/schema/dump.ts'
-import { printProblem } from '../../../core/schema/problem.ts'
-import { resolveScalar } from '../../../core/yaml/scalar.ts'
-import { parseYaml, type YamlNode } from '../../../core/yaml/tree.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { DumpMap, printYaml, type Dump } from '../../core/schema/dump.ts'
+import { printProblem } from '../../core/schema/problem.ts'
+import { resolveScalar } from '../../core/yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
 
 export type Values = Record<string, unknown>
 

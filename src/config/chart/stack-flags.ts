@@ -1,9 +1,9 @@
 // Checks a flag from the values of kube-prometheus-stack, because a single unknown flag would keep the program from
 // starting.
-import { parseAlertmanagerFlags } from '../../../config/alertmanager/alertmanager-flags.ts'
-import { parseFlags } from '../../../config/flag-parser.ts'
-import { serveFlagTable, unsupportedFlags, type ServeFlagName } from '../../../config/serve-flags.ts'
-import { actedOnFlags } from '../../../server/prometheus/settings.ts'
+import { parseAlertmanagerFlags } from '../alertmanager/alertmanager-flags.ts'
+import { parseFlags } from '../flag-parser.ts'
+import { serveFlagTable, unsupportedFlags, type ServeFlagName } from '../serve-flags.ts'
+import { actedOnFlags } from '../../server/prometheus/settings.ts'
 
 export type Program = 'server' | 'alertmanager'
 export type FlagValue = string | number | boolean

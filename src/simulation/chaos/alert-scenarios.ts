@@ -4,7 +4,7 @@
 // `whole` is an installation with three nodes, three NATS servers, and the Alertmanagers a1 and a2. `wait` lasts for
 // the scenario's `seconds`. `timeline.begin` records the start of an event, and returns the function that ends it.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { onPath } from '../hive/on-path.ts'
+import { onPath } from './on-path.ts'
 import { hasSilence, silenceHost } from './alertmanager-api.ts'
 import { whole } from './node-scenarios.ts'
 import { until } from './catch-up.ts'

@@ -11,7 +11,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { onPath } from '../hive/on-path.ts'
+import { onPath } from './on-path.ts'
 import { saveRoutes } from './alertmanager-api.ts'
 import {
   accessFile,
@@ -21,7 +21,7 @@ import {
   rules,
   team,
 } from './configuration.ts'
-import { freePort } from '../free-port.ts'
+import { freePort } from '../../core/ports/node/net/free-port.ts'
 import { Hosts } from './hosts.ts'
 import { Network } from './network.ts'
 import { Pager } from './pager.ts'

@@ -1,7 +1,7 @@
 // A program of an installation. It can be started, paused, killed and restarted, and the timeline records this.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Child } from '../hive/children.ts'
+import { Child } from './children.ts'
 import type { Network } from './network.ts'
 import type { Timeline } from './timeline.ts'
 

@@ -2,8 +2,8 @@
 // preloaded libraries.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Child } from '../hive/children.ts'
-import { onPath } from '../hive/on-path.ts'
+import { Child } from './children.ts'
+import { onPath } from './on-path.ts'
 import type { Program } from './program.ts'
 
 const scopeFile = '/proc/sys/kernel/yama/ptrace_scope'

@@ -10,34 +10,34 @@
 // The head is not cut into blocks, so it may have samples that are also in blocks.
 //
 // The records are applied by the server's own `Shard` class, whose hooks are set here so that they change only memory.
-import { messageOf } from '../../../core/base/errors.ts'
-import { silentLogger, type Logger } from '../../../core/base/logger.ts'
-import { compareText, type Labels } from '../../../core/model/labels.ts'
-import type { CompiledMatcher } from '../../../core/model/matching.ts'
-import { SampleColumns } from '../../../core/model/samples.ts'
-import type { Disk } from '../../../core/ports/disk.ts'
-import { blockNames } from '../../../storage/tsdb/block/directory.ts'
-import { isDense, isPartOfWindow, readMeta } from '../../../storage/tsdb/block/meta.ts'
-import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
-import { ChunkStore } from '../../../storage/tsdb/head/chunk-store.ts'
-import { ExemplarRing } from '../../../storage/tsdb/head/exemplars.ts'
-import { Head } from '../../../storage/tsdb/head/head.ts'
-import { seriesInRange } from '../../../storage/tsdb/head/metadata.ts'
-import { readInOrder, readSeries } from '../../../storage/tsdb/head/read.ts'
-import { refuseNewerFormats } from '../../../storage/data-directory/newer-formats.ts'
-import { viewLog, type OpenedLog } from '../../../../cluster/embedded/log-open.ts'
-import { LogReader } from '../../../../cluster/embedded/log-read.ts'
-import { cutUntil, shardOf } from '../../../storage/shards/worker/block-owners.ts'
-import { countsLength } from '../../../storage/shards/shared/counts.ts'
-import { Shard } from '../../../storage/shards/worker/shard.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { silentLogger, type Logger } from '../../core/base/logger.ts'
+import { compareText, type Labels } from '../../core/model/labels.ts'
+import type { CompiledMatcher } from '../../core/model/matching.ts'
+import { SampleColumns } from '../../core/model/samples.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { blockNames } from '../tsdb/block/directory.ts'
+import { isDense, isPartOfWindow, readMeta } from '../tsdb/block/meta.ts'
+import type { BlockReader } from '../tsdb/block/reader.ts'
+import { ChunkStore } from '../tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../tsdb/head/exemplars.ts'
+import { Head } from '../tsdb/head/head.ts'
+import { seriesInRange } from '../tsdb/head/metadata.ts'
+import { readInOrder, readSeries } from '../tsdb/head/read.ts'
+import { refuseNewerFormats } from '../data-directory/newer-formats.ts'
+import { viewLog, type OpenedLog } from '../../../cluster/embedded/log-open.ts'
+import { LogReader } from '../../../cluster/embedded/log-read.ts'
+import { cutUntil, shardOf } from '../shards/worker/block-owners.ts'
+import { countsLength } from '../shards/shared/counts.ts'
+import { Shard } from '../shards/worker/shard.ts'
 import {
   FileBuffer,
   newestSnapshotOffset,
   readSnapshot,
   setAsideNames,
   shardDirectory,
-} from '../../../storage/shards/shared/shard-files.ts'
-import { loadManifest, type Manifest } from '../../../storage/shards/shared/manifest-file.ts'
+} from '../shards/shared/shard-files.ts'
+import { loadManifest, type Manifest } from '../shards/shared/manifest-file.ts'
 
 /** Reports a problem. `isGone`: a file is missing, which a running server may have removed. */
 export type ReportProblem = (message: string, isGone: boolean) => void

@@ -12,7 +12,7 @@ import { nodeRandom } from '../../../src/core/ports/node/random.ts'
 import { staleHistogram } from '../../../src/storage/tsdb/chunks/histogram.ts'
 import { operations } from '../../../src/storage/shards/shared/operations.ts'
 import { denseLayout } from '../../../src/storage/data-directory/newer-formats.ts'
-import { OwnHead } from '../../../src/cli/tool/tsdb/head.ts'
+import { OwnHead } from '../../../src/storage/offline/head.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
 import { variants } from '../../support/long-tests.ts'
 

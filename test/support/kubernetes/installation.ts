@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { mergeValues } from '../../../src/cli/tool/chart/helm-values.ts'
+import { mergeValues } from '../../../src/config/chart/helm-values.ts'
 import { Process, until } from '../processes.ts'
 import { chartDirectory, helm } from './helm.ts'
 

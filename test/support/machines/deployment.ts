@@ -1,7 +1,7 @@
 // How a hive, and the pair that it is compared with, are installed on machines.
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { clusterStatus } from '../../../src/cli/chaos/node-api.ts'
+import { clusterStatus } from '../../../src/simulation/chaos/node-api.ts'
 import { until } from '../processes.ts'
 import type { Machine } from './machine.ts'
 

@@ -1,6 +1,6 @@
 // What happens to the machines of a site. Each event is a row of the table. Machines are numbered from 1.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { values } from '../../../src/cli/chaos/node-api.ts'
+import { values } from '../../../src/simulation/chaos/node-api.ts'
 import { until } from '../processes.ts'
 import { ports, untilReady } from './deployment.ts'
 import { repairAll, type Machine, type Repair } from './machine.ts'

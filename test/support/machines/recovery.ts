@@ -1,6 +1,6 @@
 // What must hold once all faults have ended. Each check returns its problems.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { clusterStatus, samples } from '../../../src/cli/chaos/node-api.ts'
+import { clusterStatus, samples } from '../../../src/simulation/chaos/node-api.ts'
 import { ports } from './deployment.ts'
 import type { Machine } from './machine.ts'
 import type { Pager } from './pager.ts'

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { acknowledge } from '../../../src/cli/amtool/acknowledge.ts'
 import { printerOf } from '../../../src/cli/amtool/format.ts'
-import { jsonDifference } from '../../../src/cli/tool/json-difference.ts'
+import { jsonDifference } from '../../../src/analysis/rule-tests/json-difference.ts'
 import { forTerminal } from '../../../src/cli/tool/terminal-text.ts'
 
 const text = 'a\x1b[2J\x9b\rb\n\tc'

@@ -6,9 +6,9 @@ import { messageOf } from '../../../core/base/errors.ts'
 import { largest } from '../../../core/base/extremes.ts'
 import { exitCodes } from './io.ts'
 import type { CheckIo, ExitCode } from './io.ts'
-import { readFamilies } from './metric-families.ts'
-import type { MetricFamily } from './metric-families.ts'
-import { lintMetrics } from './metric-lint.ts'
+import { readFamilies } from '../../../../protocols/exposition/lint-families.ts'
+import type { MetricFamily } from '../../../../protocols/exposition/lint-families.ts'
+import { lintMetrics } from '../../../../protocols/exposition/lint.ts'
 
 export type CheckMetricsOptions = Readonly<{
   /** Whether to print the number of series of each metric. */

@@ -9,7 +9,7 @@ import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
 import { decodeChunk, holdsFloats, sampleCount } from '../../../storage/tsdb/chunks/decode.ts'
 import { SeriesEntry } from '../../../storage/tsdb/index/reader.ts'
 import { selectPostings } from '../../../storage/tsdb/index/select.ts'
-import { openOneBlock, readSelector } from './database.ts'
+import { openOneBlock, readSelector } from '../../../storage/offline/database.ts'
 import { durationText } from './table.ts'
 
 export type AnalyzeOptions = Readonly<{

@@ -12,7 +12,7 @@ import {
 import { SampleColumns } from '../../../core/model/samples.ts'
 import type { RecordingRuleOptions, RuleGroup } from '../../../alerting/rules/options.ts'
 import { groupPhaseMs, slotBefore } from '../../../alerting/rules/slots.ts'
-import { inOrder } from './database.ts'
+import { inOrder } from '../../../storage/offline/database.ts'
 import { timeText } from './table.ts'
 import { BackfillBlocks, type BackfillSeries, type CreateBlocksIo, type CreateBlocksOptions } from './create-blocks.ts'
 

@@ -17,7 +17,7 @@ import { SampleColumns } from '../../../core/model/samples.ts'
 import { isStaleAt } from '../../../core/model/staleness.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import type { Decompressors } from '../../../storage/tsdb/wal-import/log.ts'
-import { readSelector, ToolDatabase, type ToolSeries } from './database.ts'
+import { readSelector, ToolDatabase, type ToolSeries } from '../../../storage/offline/database.ts'
 
 export type DumpOptions = Readonly<{
   /** Closed range in ms; ±Infinity if not given. */

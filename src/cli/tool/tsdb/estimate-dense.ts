@@ -14,7 +14,7 @@ import {
 import { sumOfBytes } from '../../../storage/tsdb/sampling/draw.ts'
 import { oneLine } from '../terminal-text.ts'
 import type { AnalyzeOptions } from './analyze.ts'
-import { openAllBlocks, openOneBlock, readSelector } from './database.ts'
+import { openAllBlocks, openOneBlock, readSelector } from '../../../storage/offline/database.ts'
 
 /** Covers all blocks unless one is named. Only reads, so a Prometheus or Promhive may be running on the directory. */
 export async function estimateDense(

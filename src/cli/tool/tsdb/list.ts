@@ -1,7 +1,7 @@
 // `tsdb list`. Source: prometheus cmd/promtool/tsdb.go.
 import type { Disk } from '../../../core/ports/disk.ts'
 import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
-import { openAllBlocks } from './database.ts'
+import { openAllBlocks } from '../../../storage/offline/database.ts'
 import { alignColumns, bytesText, durationText, timeText } from './table.ts'
 
 export type ListOptions = Readonly<{ humanReadable: boolean }>

@@ -4,12 +4,12 @@
 //
 // A rename of the kind `same` says that the external labels `from` and `to` are those of one server. The kind `copy`
 // says that `to` is a copy of that server, and does not own its blocks.
-import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../core/model/labels.ts'
-import { interned } from '../../storage/bucket/blocks/description.ts'
-import type { Catalog } from '../../storage/bucket/catalog.ts'
-import { familyOf, holdersOf } from '../../storage/bucket/identity/claims.ts'
-import { lineageOf, unlinkedRelatives } from '../../storage/bucket/identity/lineage.ts'
-import { renameCommand, type Rename } from '../../storage/bucket/identity/renames.ts'
+import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../../core/model/labels.ts'
+import { interned } from '../blocks/description.ts'
+import type { Catalog } from '../catalog.ts'
+import { familyOf, holdersOf } from './claims.ts'
+import { lineageOf, unlinkedRelatives } from './lineage.ts'
+import { renameCommand, type Rename } from './renames.ts'
 
 type Change = Pick<Rename, 'from' | 'to'>
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { utf8Bytes } from '../../../src/core/base/bytes.ts'
-import type { CheckIo } from '../../../src/cli/tool/check/io.ts'
-import { jsonDifference } from '../../../src/cli/tool/json-difference.ts'
-import { junitCase, junitSuite, printJunit } from '../../../src/cli/tool/junit.ts'
-import type { TestRulesOptions } from '../../../src/cli/tool/test-rules.ts'
-import { testRules } from '../../../src/cli/tool/test-rules.ts'
-import { readStart } from '../../../src/cli/tool/test-rules-file.ts'
-import { stableFeatures } from '../../../src/promql/parse/parse.ts'
+import { utf8Bytes } from '../../../../src/core/base/bytes.ts'
+import type { CheckIo } from '../../../../src/cli/tool/check/io.ts'
+import { jsonDifference } from '../../../../src/analysis/rule-tests/json-difference.ts'
+import { junitCase, junitSuite, printJunit } from '../../../../src/cli/tool/junit.ts'
+import type { TestRulesOptions } from '../../../../src/cli/tool/test-rules.ts'
+import { testRules } from '../../../../src/cli/tool/test-rules.ts'
+import { readStart } from '../../../../src/analysis/rule-tests/test-file.ts'
+import { stableFeatures } from '../../../../src/promql/parse/parse.ts'
 
 // What the command prints is what promtool 3.14 prints for the same files.
 

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { chartValues, convertValues } from '../../../src/cli/tool/chart/chart-values.ts'
-import { counterparts } from '../../../src/cli/tool/chart/stack-values.ts'
-import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { parseConfig } from '../../../src/config/prometheus-config.ts'
-import { helmMissing, named, render } from '../../support/kubernetes/helm.ts'
+import { chartValues, convertValues } from '../../../../src/cli/tool/chart-values.ts'
+import { counterparts } from '../../../../src/config/chart/stack-values.ts'
+import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
+import { parseConfig } from '../../../../src/config/prometheus-config.ts'
+import { helmMissing, named, render } from '../../../support/kubernetes/helm.ts'
 
 const claim = {
   volumeClaimTemplate: { spec: { storageClassName: 'ssd', resources: { requests: { storage: '50Gi' } } } },
@@ -41,7 +41,7 @@ it('tells once what has no counterpart, and why; what is not set is no loss', ()
 
 it('names values that the chart has', () => {
   const { properties } = parse(
-    readFileSync(join(import.meta.dirname, '../../../charts/promhive/values.schema.json'), 'utf8'),
+    readFileSync(join(import.meta.dirname, '../../../../charts/promhive/values.schema.json'), 'utf8'),
   )
   const isKnown = (path: string): boolean => {
     let schema = { properties }

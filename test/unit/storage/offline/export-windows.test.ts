@@ -1,11 +1,11 @@
 // `tsdb export` at the edges of its two-hour windows. test/peers/tsdb-export.test.ts has a real Prometheus.
 import { expect, it, onTestFinished } from 'vitest'
-import { toolPorts } from '../../../src/cli/tool/tool-io.ts'
-import { exportForPrometheus } from '../../../src/cli/tool/tsdb/export.ts'
-import { blockNames } from '../../../src/storage/tsdb/block/directory.ts'
-import { readMeta } from '../../../src/storage/tsdb/block/meta.ts'
-import { openPromhive } from '../../support/host/monitored-machine.ts'
-import { temporaryDirectory } from '../../support/processes.ts'
+import { toolPorts } from '../../../../src/cli/tool/tool-io.ts'
+import { exportForPrometheus } from '../../../../src/cli/tool/tsdb/export.ts'
+import { blockNames } from '../../../../src/storage/tsdb/block/directory.ts'
+import { readMeta } from '../../../../src/storage/tsdb/block/meta.ts'
+import { openPromhive } from '../../../support/host/monitored-machine.ts'
+import { temporaryDirectory } from '../../../support/processes.ts'
 
 it('writes each sample once, into a block that ends just after its last sample', async () => {
   const { disk } = toolPorts

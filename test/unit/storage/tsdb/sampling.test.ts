@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { finishSteps } from '../../../../src/core/base/steps.ts'
-import { openAllBlocks } from '../../../../src/cli/tool/tsdb/database.ts'
+import { openAllBlocks } from '../../../../src/storage/offline/database.ts'
 import { estimateDense } from '../../../../src/cli/tool/tsdb/estimate-dense.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import { convertBlock } from '../../../../src/storage/tsdb/compact/convert.ts'
