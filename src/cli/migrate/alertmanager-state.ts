@@ -47,14 +47,14 @@ export function mergeEntries(
 }
 
 export function transferAlertmanagerState(context: Context, from: Side, to: Side): void {
-  const { disk, say } = context
+  const { disk, print } = context
   for (const name of stateFiles) {
     const read = ({ account, dataDirectory }: Side): Uint8Array => {
       const path = `${dataDirectory}/${name}`
       return context.asUser(account, () => (disk.exists(path) ? disk.read(path) : new Uint8Array()))
     }
     const { bytes, isDamaged } = mergeEntries(name, [read(to), read(from)])
-    if (isDamaged) say(`WARNING: the end of the file ${name} is damaged, and is left out`)
+    if (isDamaged) print(`WARNING: the end of the file ${name} is damaged, and is left out`)
 
     context.asUser(to.account, () => {
       makeDurableDirectory(disk, to.dataDirectory)

@@ -41,7 +41,7 @@ export function enterPhaseIfPossible(context: Context, migration: Migration, pha
   try {
     enterPhase(context, migration, phase)
   } catch (thrown) {
-    context.say(`WARNING: ${messageOf(thrown)}`)
+    context.print(`WARNING: ${messageOf(thrown)}`)
   }
 }
 
@@ -57,17 +57,17 @@ export async function checkWayBack(context: Context, plan: Plan): Promise<void> 
   const { samples } = ownDirectories(context, plan)
   refuseHive(samples)
   if (context.disk.list(`${samples}/saved`).length > 0)
-    context.say(
+    context.print(
       `WARNING: the old services will not have the rules and routes that were saved in the browser or by the API (${samples}/saved).`,
     )
   try {
     const retentionBytes = retentionBytesOf(argumentsAtMove(plan))
     for (const line of await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory, retentionBytes))
-      context.say(line)
+      context.print(line)
   } catch (thrown) {
     // If nothing monitors, the old services are needed even without the newest samples
     if (await isRunning(context.systemd, ownUnit)) throw thrown
-    context.say(`WARNING: ${messageOf(thrown)}`)
+    context.print(`WARNING: ${messageOf(thrown)}`)
   }
 }
 
@@ -83,7 +83,7 @@ export function preparingSteps(context: Context, plan: Plan): Step[] {
 
   const run = async (): Promise<void> => {
     if (await isRunning(context.systemd, ownUnit)) await runExport(context, plan, '--prepare')
-    else context.say(`${ownUnit} does not run, so this is left to the next steps.`)
+    else context.print(`${ownUnit} does not run, so this is left to the next steps.`)
   }
   return [{ title: "Copy the dense blocks in Prometheus' format, while Promhive still runs", run }]
 }
@@ -113,7 +113,7 @@ export function backSteps(context: Context, migration: Migration): Step[] {
           await handOver(context, plan)
           isHandedOver = true
         } catch (thrown) {
-          context.say(`WARNING: ${messageOf(thrown)}`)
+          context.print(`WARNING: ${messageOf(thrown)}`)
         }
       },
     },
@@ -131,7 +131,7 @@ export function backSteps(context: Context, migration: Migration): Step[] {
 /** Writes Promhive's samples and Alertmanager state into the directories of the old services. */
 export async function handOver(context: Context, plan: Plan): Promise<void> {
   const { alertmanager, account } = plan
-  if (!hasPromhiveRun(context, plan)) return context.say('Promhive has stored nothing.')
+  if (!hasPromhiveRun(context, plan)) return context.print('Promhive has stored nothing.')
   const own = ownDirectories(context, plan)
 
   // A reboot, a person or an interrupted command may have started the old services
@@ -139,7 +139,7 @@ export async function handOver(context: Context, plan: Plan): Promise<void> {
 
   if (alertmanager) transferAlertmanagerState(context, { account, dataDirectory: own.alertmanager }, alertmanager)
   const { stdout, stderr } = await runExport(context, plan)
-  context.say((stderr + stdout).trimEnd())
+  context.print((stderr + stdout).trimEnd())
 }
 
 /**
@@ -154,7 +154,7 @@ async function checkAlerting(context: Context, { plan, before }: Migration): Pro
     try {
       if ((await readAlertmanagerUrls(context, plan.prometheus)).length > 0) return
     } catch (thrown) {
-      return context.say(`WARNING: check yourself that Prometheus knows its Alertmanager: ${messageOf(thrown)}`)
+      return context.print(`WARNING: check yourself that Prometheus knows its Alertmanager: ${messageOf(thrown)}`)
     }
     await context.sleep(500)
   }
@@ -188,7 +188,7 @@ export async function cleanUp(
       const bytes = readFileSync(path)
       context.asUser(account, () => writeFileSync(`${folder}/${basename(path)}`, bytes, { mode: 0o600 }))
     }
-    context.say(`Promhive's data and flags are in ${folder}. Remove it when you no longer need them.`)
+    context.print(`Promhive's data and flags are in ${folder}. Remove it when you no longer need them.`)
   } else {
     context.asUser(account, () => entries.forEach((name) => disk.remove(`${dataDirectory}/${name}`)))
   }

@@ -10,7 +10,7 @@ import { toolPorts } from '../tool/tool-io.ts'
 
 export type Context = Host &
   Readonly<{
-    say: (text: string) => void
+    print: (text: string) => void
     ask: (question: string, otherwise: string) => Promise<string>
     outliveTerminal: () => void
     /** Throws if a service could not run this installation of Promhive. */
@@ -20,10 +20,10 @@ export type Context = Host &
 export function processContext(): Context {
   // The service must be able to read new files, whatever root's umask is
   process.umask(0o022)
-  return { ...nodeHost(toolPorts), say, ask, outliveTerminal, checkProgramCanServe }
+  return { ...nodeHost(toolPorts), print, ask, outliveTerminal, checkProgramCanServe }
 }
 
-function say(text: string): void {
+function print(text: string): void {
   try {
     writeSync(1, forTerminal(`${text}\n`))
   } catch {
@@ -39,6 +39,6 @@ function ask(question: string, otherwise: string): Promise<string> {
 function outliveTerminal(): void {
   process.on('SIGHUP', () => {})
   process.once('SIGINT', () =>
-    say('\nTo stop now may leave you without monitoring until you repeat the command. Ctrl-C again stops it.'),
+    print('\nTo stop now may leave you without monitoring until you repeat the command. Ctrl-C again stops it.'),
   )
 }

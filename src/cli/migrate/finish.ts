@@ -16,7 +16,7 @@ import { confirm, runSteps } from './steps.ts'
 const trashName = 'promhive-finish.tmp'
 
 export async function finish(context: Context, migration: Migration | null, options: MigrateFlags): Promise<void> {
-  const { disk, systemd, say } = context
+  const { disk, systemd, print } = context
   if (migration?.phase !== 'moved') throw refusal('no completed migration is on record on this machine')
   const { plan } = migration
   if (await isRunning(systemd, plan.prometheus.unit)) throw refusal(`${plan.prometheus.unit} runs on the old data`)
@@ -24,32 +24,32 @@ export async function finish(context: Context, migration: Migration | null, opti
   const old = plan.prometheus.dataDirectory
   const own = ownDirectories(context, plan).samples
   const unchanged = takenOver(context, migration)
-  if (unchanged.length > 0) say(`Checking the copies in ${own} …`)
+  if (unchanged.length > 0) print(`Checking the copies in ${own} …`)
   const isDispensable = dispensableTest(disk, old, own)
   const names = unchanged.filter((name) => headFolders.includes(name) || isDispensable(name))
   const kept = sampleFolders(disk, old).filter((name) => !names.includes(name))
   if (kept.length > 0)
-    say(
+    print(
       `Promhive may lack the samples in these folders of ${old}, so they stay (${mebibytes(sizeOf(old, kept))}): ${kept.join(', ')}`,
     )
   const expired = probablyExpired(disk, old, own).filter((name) => unchanged.includes(name) && kept.includes(name))
   if (expired.length > 0)
-    say(
+    print(
       "These are older than all of Promhive's blocks, so they have probably expired. " +
         `If you no longer need them, remove them by hand: ${expired.join(' ')}`,
     )
   for (const name of disk.list(own).filter((one) => one.startsWith(formerPrefix)))
-    say(`${own}/${name} is from an earlier attempt, and stays (${mebibytes(sizeOf(own, [name]))}).`)
+    print(`${own}/${name} is from an earlier attempt, and stays (${mebibytes(sizeOf(own, [name]))}).`)
   if (names.length === 0 && !disk.exists(`${old}/${trashName}`) && !disk.exists(migrationSourceFile(own)))
-    return say('There is nothing to remove.')
+    return print('There is nothing to remove.')
 
   // This is no reason to refuse, because a full disk may be why it has ended
-  if (!(await isRunning(systemd, ownUnit))) say(`WARNING: ${ownUnit} does not run.`)
+  if (!(await isRunning(systemd, ownUnit))) print(`WARNING: ${ownUnit} does not run.`)
   const laterBytes = sharedBytes(old, names)
-  say(
+  print(
     `This frees ${mebibytes(sizeOf(old, names) - laterBytes)} now, and ${mebibytes(laterBytes)} as Promhive rewrites or expires the blocks that it shares.`,
   )
-  say('Samples that Promhive has expired or deleted since the move are then gone for good.')
+  print('Samples that Promhive has expired or deleted since the move are then gone for good.')
 
   const step = {
     title: `Remove the ${names.length} folders that Promhive has taken over from ${old}`,
@@ -63,7 +63,7 @@ export async function finish(context: Context, migration: Migration | null, opti
   }
   if (!(await confirm(context, [step], options))) return
   await runSteps(context, [step])
-  say('\nThe migration is finished.')
+  print('\nThe migration is finished.')
 }
 
 /** The folders in Prometheus' directory that are still as they were copied. */

@@ -67,7 +67,7 @@ async function move(context: Context, recorded: Migration | null, options: Migra
   if (recorded?.phase === 'moved') return confirmMoved(context, recorded, options)
   if (recorded?.phase === 'returning') throw refusal(`the way back is not complete. Run: ${backCommand}`)
   if (recorded?.phase === 'returned') {
-    context.say('The way back to the old services was interrupted, and has to be completed first.')
+    context.print('The way back to the old services was interrupted, and has to be completed first.')
     await goBack(context, recorded, options)
     if (options.dryRun) return
     throw refusal('the old services run again. Repeat the command for a new attempt')
@@ -77,7 +77,7 @@ async function move(context: Context, recorded: Migration | null, options: Migra
   const hasNewData =
     recorded !== null && (hasPromhiveRun(context, recorded.plan) || (await isRunning(context.systemd, ownUnit)))
   const migration = hasNewData ? recorded : await fromTheStart(context, recorded, options)
-  if (recorded !== null) context.say('Continuing the interrupted migration.')
+  if (recorded !== null) context.print('Continuing the interrupted migration.')
 
   const needsMerge = hasNewData && !(await isCopyCurrent(context, migration))
   if (needsMerge) {
@@ -92,7 +92,7 @@ async function move(context: Context, recorded: Migration | null, options: Migra
   try {
     await runSteps(context, steps)
   } catch (thrown) {
-    context.say(`${messageOf(thrown)}\n\nGoing back.`)
+    context.print(`${messageOf(thrown)}\n\nGoing back.`)
     // If Promhive ran before this command, it may have days of samples and silences, which the old services must get
     await (hasNewData ? returnWithData(context, migration) : abandon(context, migration))
     throw new PromhiveError(
@@ -102,10 +102,10 @@ async function move(context: Context, recorded: Migration | null, options: Migra
       thrown,
     )
   }
-  context.say(
+  context.print(
     `\nPromhive runs at ${migration.plan.prometheus.url}. Reload it with: sudo systemctl reload promhive\nTo return: ${backCommand}`,
   )
-  context.say(`To free the space of the old data: ${finishCommand}`)
+  context.print(`To free the space of the old data: ${finishCommand}`)
 }
 
 /** Responds to a repeated command after a completed move. */
@@ -114,7 +114,7 @@ async function confirmMoved(context: Context, migration: Migration, options: Mig
     throw refusal(
       `the move is complete, but ${ownUnit} does not run. Stop ${oldUnitsText(migration.plan)} and start it, or run: ${backCommand}`,
     )
-  context.say(`Promhive has already replaced ${oldUnitsText(migration.plan)}. To return: ${backCommand}`)
+  context.print(`Promhive has already replaced ${oldUnitsText(migration.plan)}. To return: ${backCommand}`)
 
   const steps = missingProtections(context, migration)
   if (steps.length > 0 && (await confirm(context, steps, options))) await runSteps(context, steps)
@@ -178,7 +178,7 @@ async function goBack(context: Context, migration: Migration | null, options: Mi
     context.outliveTerminal()
     await returnWithData(context, migration)
   }
-  context.say(`\nRunning again: ${oldUnitsText(plan)}.`)
+  context.print(`\nRunning again: ${oldUnitsText(plan)}.`)
 }
 
 /** Hands Promhive's data to the old services and starts them. If they do not work, starts Promhive again. */
@@ -187,7 +187,7 @@ async function returnWithData(context: Context, migration: Migration): Promise<v
   try {
     await runSteps(context, backSteps(context, migration))
   } catch (thrown) {
-    context.say(messageOf(thrown))
+    context.print(messageOf(thrown))
     const outcome = (await restartPromhive(context, migration))
       ? 'Promhive runs again'
       : 'Promhive does not start either: MONITORING IS DOWN'
@@ -216,7 +216,7 @@ async function restartPromhive(context: Context, migration: Migration): Promise<
     enterPhaseIfPossible(context, migration, 'moved')
     return true
   } catch (thrown) {
-    context.say(messageOf(thrown))
+    context.print(messageOf(thrown))
     await stopPromhive(context)
     await startOld(context, migration.plan).catch(() => {})
     return false

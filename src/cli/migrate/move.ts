@@ -102,7 +102,7 @@ export function mergeStep(context: Context, migration: Migration): Step {
       )
       // Once `promhive` has moved, a repeated command takes the directory for a mere copy
       const names = ['promhive', ...ownBlocks].filter((name) => disk.exists(`${plan.dataDirectory}/${name}`))
-      context.say(`The storage of the interrupted attempt is in ${setAside(context, plan, names)}.`)
+      context.print(`The storage of the interrupted attempt is in ${setAside(context, plan, names)}.`)
     },
   }
 }
@@ -120,10 +120,10 @@ async function compare(
   { plan, before }: Migration,
   { acceptDifferences }: MigrateFlags,
 ): Promise<void> {
-  const { clock, say } = context
+  const { clock, print } = context
   // Two intervals, so that one failed scrape does not undo the move
   const waitMs = Math.min(discoveryMs + 2 * before.intervalMsMax, comparisonMsMax)
-  say(`Promhive is monitoring. Waiting up to ${Math.ceil(waitMs / 1000)} s for its first scrapes and evaluations.`)
+  print(`Promhive is monitoring. Waiting up to ${Math.ceil(waitMs / 1000)} s for its first scrapes and evaluations.`)
   const deadlineMs = clock.monotonicMs() + waitMs
 
   let after = await observe(context, plan, before)
@@ -135,20 +135,20 @@ async function compare(
   }
 
   if (untriedCount(after) > 0)
-    say(`Targets and rules that have not run yet, and whose results were not compared: ${untriedCount(after)}.`)
+    print(`Targets and rules that have not run yet, and whose results were not compared: ${untriedCount(after)}.`)
   const differences = differencesOf(before, after)
   if (differences.length === 0) {
     const silences = before.silences.filter(({ isExpired }) => !isExpired)
-    say(
+    print(
       `As before: targets ${before.targets.length}, rules ${before.rules.length}, silences ${silences.length}, old results ${before.oldResults.length}.`,
     )
     return
   }
 
-  for (const difference of differences.slice(0, shownDifferencesMax)) say(`  - ${difference}`)
-  if (differences.length > shownDifferencesMax) say(`  … and ${differences.length - shownDifferencesMax} more.`)
+  for (const difference of differences.slice(0, shownDifferencesMax)) print(`  - ${difference}`)
+  if (differences.length > shownDifferencesMax) print(`  … and ${differences.length - shownDifferencesMax} more.`)
   if (after.atMs - before.atMs > observationAgeMsMax)
-    say('The old services were last seen over an hour ago, so this does not undo the move.')
+    print('The old services were last seen over an hour ago, so this does not undo the move.')
   else if (!acceptDifferences)
     throw new PromhiveError(
       'UNAVAILABLE',

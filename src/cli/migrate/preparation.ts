@@ -119,11 +119,11 @@ export async function prepare(
     checkNamedFiles(context, old, { configFile: one === prometheus ? configFile : old.configFile, account })
   }
   const move = { from: oldDirectory, to: dataDirectory, owner: account.uid, retentionBytes: retentionBytesOf(words) }
-  for (const line of await checkSpaceForMove(context, move)) context.say(line)
+  for (const line of await checkSpaceForMove(context, move)) context.print(line)
 
   printSettings(context, found, translations)
-  for (const line of variableNotes) context.say(line)
-  for (const { path } of privateFiles) context.say(`The Alertmanager's group will be allowed to read ${path}.`)
+  for (const line of variableNotes) context.print(line)
+  for (const { path } of privateFiles) context.print(`The Alertmanager's group will be allowed to read ${path}.`)
 
   // The unit must allow writes to the directories of log files, such as `query_log_file`
   const logFiles = namedFiles(configFile).filter(
@@ -174,7 +174,7 @@ async function checkPromhiveWouldStart(
   const { stderr } = await context.run(check, { account, environment }).catch((thrown: unknown) => {
     throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
   })
-  context.say(`\n${stderr.trim()}`)
+  context.print(`\n${stderr.trim()}`)
 }
 
 /** Finds the running service of this kind, with the URL of its API. Null if none runs. */
@@ -207,7 +207,7 @@ async function find(context: Context, kind: keyof typeof kinds, options: Migrate
     url: `${hasTls ? 'https' : 'http'}://${reachable(valueOf(flags, 'web.listen-address') || address)}${routePrefixOf(flags)}`,
     httpConfigFile: loginFile === undefined ? '' : resolve(loginFile),
   }
-  context.say(`Found ${unit} at ${service.url}, with its data in ${service.dataDirectory}.`)
+  context.print(`Found ${unit} at ${service.url}, with its data in ${service.dataDirectory}.`)
   return { ...running, flags, service }
 }
 
@@ -266,35 +266,35 @@ async function checkVersion(
     queries: rules,
   })
   if (changes.length === 0) return
-  context.say(`\nChanges since Prometheus ${version} that may concern you:`)
-  for (const { name, detail, remedy } of changes) context.say(`  - ${name}: ${detail}\n    ${remedy}`)
-  context.say(
+  context.print(`\nChanges since Prometheus ${version} that may concern you:`)
+  for (const { name, detail, remedy } of changes) context.print(`  - ${name}: ${detail}\n    ${remedy}`)
+  context.print(
     'To use such a copy, put it beside prometheus.yml, and give it with --config.file. `promhive try` shows whether you need one.',
   )
 }
 
 function printSettings(context: Context, found: readonly Found[], translations: readonly Translation[]): void {
-  context.say(
+  context.print(
     `\nPromhive will run as the user ${found[0]!.properties['User'] || 'root'}, with these flags in ${flagsFile}:`,
   )
-  for (const word of translations.flatMap(({ words }) => words)) context.say(`  ${word}`)
+  for (const word of translations.flatMap(({ words }) => words)) context.print(`  ${word}`)
 
   const variables = Object.keys(sharedEnvironment(found))
-  if (variables.length > 0) context.say(`It also gets the variables ${variables.join(', ')}.`)
+  if (variables.length > 0) context.print(`It also gets the variables ${variables.join(', ')}.`)
 
   const dependencies = inheritedDependencies(found)
-  if (dependencies.length > 0) context.say('Its unit gets these lines for the dependencies of the old ones:')
-  for (const line of dependencies) context.say(`  ${line}`)
+  if (dependencies.length > 0) context.print('Its unit gets these lines for the dependencies of the old ones:')
+  for (const line of dependencies) context.print(`  ${line}`)
 
   const goVariables = found
     .flatMap(({ environment }) => Object.keys(environment))
     .filter((name) => goVariable.test(name))
   const dropped = new Set([...translations.flatMap((translation) => translation.dropped), ...goVariables])
-  if (dropped.size > 0) context.say(`Not carried over: ${[...dropped].join(', ')}.`)
+  if (dropped.size > 0) context.print(`Not carried over: ${[...dropped].join(', ')}.`)
 
   for (const service of found) {
     const names = droppedDirectives(service).map((name) => `${name}=`)
-    if (names.length > 0) context.say(`Not carried over from ${service.unit}: ${names.join(', ')}.`)
+    if (names.length > 0) context.print(`Not carried over from ${service.unit}: ${names.join(', ')}.`)
   }
-  context.say("Promhive's unit has its own restarts, limits and sandbox. To add to them: systemctl edit promhive")
+  context.print("Promhive's unit has its own restarts, limits and sandbox. To add to them: systemctl edit promhive")
 }

@@ -43,7 +43,7 @@ export async function restorePrivateFiles(context: Context, { privateFiles, aler
       await context.run(['chmod', mode.toString(8), path], { account })
       await context.run(['chgrp', String(gid), path], { account })
     } catch (thrown) {
-      context.say(`WARNING: ${messageOf(thrown)}`)
+      context.print(`WARNING: ${messageOf(thrown)}`)
     }
   }
 }

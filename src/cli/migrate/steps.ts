@@ -7,12 +7,12 @@ export type Step = Readonly<{ title: string; run: () => Promise<void> | void }>
 
 /** Returns false for a dry run, and throws if the user declines. */
 export async function confirm(
-  { say, ask }: Context,
+  { print, ask }: Context,
   steps: readonly Step[],
   { dryRun, yes, finish }: MigrateFlags,
 ): Promise<boolean> {
-  say(`\nThe plan:\n${steps.map(({ title }, i) => `  ${i + 1}. ${title}\n`).join('')}`)
-  if (dryRun) say('This was a dry run: nothing was changed.')
+  print(`\nThe plan:\n${steps.map(({ title }, i) => `  ${i + 1}. ${title}\n`).join('')}`)
+  if (dryRun) print('This was a dry run: nothing was changed.')
   if (dryRun || yes) return !dryRun
 
   // Only --finish cannot be undone
@@ -21,9 +21,9 @@ export async function confirm(
   return true
 }
 
-export async function runSteps({ say }: Context, steps: readonly Step[]): Promise<void> {
+export async function runSteps({ print }: Context, steps: readonly Step[]): Promise<void> {
   for (const step of steps) {
-    say(`==> ${step.title}`)
+    print(`==> ${step.title}`)
     await step.run()
   }
 }

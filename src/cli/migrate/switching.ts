@@ -60,7 +60,7 @@ export async function startPromhive(context: Context, plan: Plan): Promise<void>
 
 /** Waits until `unit` is ready at the URL of `service`. Promhive listens at the addresses of the old services. */
 async function untilReady(context: Context, unit: string, service: OldService): Promise<void> {
-  const { systemd, clock, say } = context
+  const { systemd, clock, print } = context
   const { InvocationID } = await systemd.properties(unit)
   const failure = async (what: string): Promise<PromhiveError> =>
     new PromhiveError('UNAVAILABLE', `${unit} ${what}. The end of its log:\n${await systemd.log(unit, 10)}`)
@@ -79,7 +79,7 @@ async function untilReady(context: Context, unit: string, service: OldService): 
     hasResponded ||= status === 503
     if (clock.monotonicMs() - startMs > (hasResponded ? replayMsMax : listenMsMax))
       throw await failure(`is not ready at ${service.url}`)
-    if (polls % 100 === 0) say(`Still waiting for ${unit}. See: journalctl --follow --unit ${unit}`)
+    if (polls % 100 === 0) print(`Still waiting for ${unit}. See: journalctl --follow --unit ${unit}`)
   }
 }
 

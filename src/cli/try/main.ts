@@ -15,7 +15,7 @@ import { helpText, readCommandLine, type CommandLine } from './command-line.ts'
 import { makeTrialDirectory, whyFull } from './directory.ts'
 import { trialSettings } from './settings.ts'
 import { openSources, type Sources } from './sources.ts'
-import { say, Terminal } from './terminal.ts'
+import { printNotice, Terminal } from './terminal.ts'
 
 const checkEveryMs = 3_000
 const stopMsMax = 5_000
@@ -33,7 +33,7 @@ export async function trial(argv: readonly string[]): Promise<number> {
     return 0
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError)) throw thrown
-    for (const line of `promhive try: ${thrown.message}`.split('\n')) say(withoutSecrets(line))
+    for (const line of `promhive try: ${thrown.message}`.split('\n')) printNotice(withoutSecrets(line))
     return thrown.code === 'CONFIG_INVALID' ? 2 : 1
   }
 }
@@ -41,7 +41,7 @@ export async function trial(argv: readonly string[]): Promise<number> {
 /** Connects to Prometheus, starts the trial's server in a temporary directory, and compares the two until the end. */
 async function run(commandLine: CommandLine): Promise<void> {
   const unknownFlags = commandLine.given.unknown.map(({ name }) => name)
-  for (const name of unknownFlags) say(`Promhive has no flag --${name}. The trial goes on without it.`)
+  for (const name of unknownFlags) printNotice(`Promhive has no flag --${name}. The trial goes on without it.`)
 
   const sources = await openSources(commandLine, clock)
 
@@ -91,7 +91,7 @@ function handleSignals({ end, reload }: Readonly<{ end: () => void; reload: () =
 async function sayRemedies({ prometheus, facts }: Sources): Promise<void> {
   const groups = await readGroups(prometheus).catch(() => [])
   for (const { name, detail, remedy } of changeObstacles(facts, ruleQueries(groups)))
-    say(`${name}: ${detail} ${remedy}`)
+    printNotice(`${name}: ${detail} ${remedy}`)
 }
 
 /** Prints the reports and new findings until `ended` settles. Ends the trial with an error if its disk is too full. */

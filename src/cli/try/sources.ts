@@ -14,7 +14,7 @@ import { openGrafana } from '../tool/import-dashboards.ts'
 import { toolIo } from '../tool/tool-io.ts'
 import type { TrialSetup } from './assemble.ts'
 import type { CommandLine } from './command-line.ts'
-import { say } from './terminal.ts'
+import { printNotice } from './terminal.ts'
 
 export type Sources = Pick<TrialSetup, 'prometheus' | 'samples' | 'facts' | 'grafana'>
 
@@ -32,7 +32,8 @@ export async function openSources({ url, flags, samplesMax }: CommandLine, clock
   const client = nodeHttp({ environment: process.env, userAgent: `Promhive-trial/${buildInfo.version}` }).client(
     options,
   )
-  const onPause = (ms: number): void => say(`Prometheus is slow, so the trial pauses for ${Math.round(ms / 1000)} s.`)
+  const onPause = (ms: number): void =>
+    printNotice(`Prometheus is slow, so the trial pauses for ${Math.round(ms / 1000)} s.`)
   const prometheus = new Prometheus(base, gentleClient(client, clock, onPause))
   // Fails early if the URL or the login is wrong
   await prometheus.get('query', { query: '1' })

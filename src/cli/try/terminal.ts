@@ -5,7 +5,7 @@ import { oneLine } from '../tool/terminal-text.ts'
 import { toolIo } from '../tool/tool-io.ts'
 import { itemLines, reportText } from './report-text.ts'
 
-export const say = (line: string): void => console.error(oneLine(line))
+export const printNotice = (line: string): void => console.error(oneLine(line))
 
 export class Terminal {
   readonly #io = toolIo()
@@ -23,11 +23,13 @@ export class Terminal {
         ? `Over time, it compares at most ${samplesPerSecond.toLocaleString('en')} samples a second`
         : `It reads at most ${samplesMax.toLocaleString('en')} samples`
 
-    say(`This is a trial beside Prometheus ${prometheus.version}. It notifies nobody, and writes only to ${directory}.`)
-    say(`${reading}, and scrapes ${scrapes ? 'your targets' : 'nothing'}.`)
-    if (switchedOff.length > 0) say(`Switched off: ${switchedOff.map(({ name }) => name).join(', ')}`)
+    printNotice(
+      `This is a trial beside Prometheus ${prometheus.version}. It notifies nobody, and writes only to ${directory}.`,
+    )
+    printNotice(`${reading}, and scrapes ${scrapes ? 'your targets' : 'nothing'}.`)
+    if (switchedOff.length > 0) printNotice(`Switched off: ${switchedOff.map(({ name }) => name).join(', ')}`)
     if (process.env['PROMHIVE_CONTAINER'] === '1' && this.#url.includes('//127.0.0.1:'))
-      say('To reach it in a container, publish the port of --web.listen-address=:9099.')
+      printNotice('To reach it in a container, publish the port of --web.listen-address=:9099.')
     this.#invite()
   }
 
@@ -57,11 +59,11 @@ export class Terminal {
   }
 
   #invite(): void {
-    say(`Open ${this.#url}/trial for the report. Ctrl+C ends the trial.`)
+    printNotice(`Open ${this.#url}/trial for the report. Ctrl+C ends the trial.`)
   }
 
   #sayOnce(key: string, lines: readonly string[]): void {
-    if (!this.#announced.has(key)) lines.forEach(say)
+    if (!this.#announced.has(key)) lines.forEach(printNotice)
     this.#announced.add(key)
   }
 

@@ -192,7 +192,7 @@ export async function monitoredMachine({ dataPath = '/var/lib/prometheus', flags
     /** Runs the command, answers its question with the default, and returns its output. */
     async migrate(options: MigrateFlags = {}, host = machine.host, lines: string[] = []): Promise<string> {
       const terminal = {
-        say: (line: string) => void lines.push(line),
+        print: (line: string) => void lines.push(line),
         ask: async (_: string, otherwise: string) => otherwise,
       }
       await migrate({ ...host, ...terminal, outliveTerminal() {}, checkProgramCanServe() {} }, options)
