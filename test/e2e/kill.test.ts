@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import { variants } from '../support/long-tests.ts'
 import { compressed, encodeV1, encodeV2, type WireSeries } from '../support/remote-write.ts'
-import { until } from '../support/processes.ts'
+import { cyclingWorkers, until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
 const long = process.env['LONG'] === '1'
@@ -141,7 +141,8 @@ it.for(variants(lives, 2))(
     const kills = long ? 80 : few
     const rng = seededRng(20_260_101)
     const load = new Load()
-    const wrap = () => (cycleMs > 0 ? ['env', `PROMHIVE_CYCLE_WORKERS_MS=${cycleMs}`] : [])
+    const wrap = () =>
+      cycleMs > 0 ? ['env', `NODE_OPTIONS=${cyclingWorkers}`, `PROMHIVE_CYCLE_WORKERS_MS=${cycleMs}`] : []
     const home = new ServerHome({
       config: 'global: {}\n',
       flags: ['--web.enable-remote-write-receiver', ...flags],

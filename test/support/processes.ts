@@ -12,6 +12,9 @@ process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL')
 })
 
+/** For NODE_OPTIONS, together with PROMHIVE_CYCLE_WORKERS_MS. */
+export const cyclingWorkers = `--import=${new URL('./cycling-workers.ts', import.meta.url).href}`
+
 export class Process {
   readonly #child: ChildProcess
   readonly exited: Promise<number | string>
@@ -20,7 +23,11 @@ export class Process {
   #ended = false
 
   constructor(command: string, args: readonly string[], env: Readonly<Record<string, string>> = {}) {
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...env } })
+    const cycling = process.env['PROMHIVE_CYCLE_WORKERS_MS'] === undefined ? {} : { NODE_OPTIONS: cyclingWorkers }
+    const child = spawn(command, args, {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      env: { ...process.env, ...cycling, ...env },
+    })
     this.#child = child
     running.add(child)
     for (const stream of [child.stdout!, child.stderr!])

@@ -15,10 +15,6 @@ export function workersOf(
 ): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {
   if (flags.agent) return { workers: 1, first: 1 }
 
-  // Fault tests make the number change at this interval, whatever the load
-  const cycleMs = Number(process.env['PROMHIVE_CYCLE_WORKERS_MS'])
-  if (cycleMs > 0) return { workers: cycledWorkersMax, first: 1, scaling: { cycleMs } }
-
   const fixed = flags['storage.workers']
   if (fixed > 0) return { workers: fixed, first: fixed }
 
@@ -26,6 +22,3 @@ export function workersOf(
   const workers = Math.min(cores, workersWithin(budgetOf(flags)))
   return { workers, first: Math.min(workers, readWorkerCount(nodeDisk(), flags['storage.tsdb.path'])), scaling: {} }
 }
-
-/** For fault tests, which must work on any machine (test/README.md). */
-const cycledWorkersMax = 4
