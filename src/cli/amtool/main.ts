@@ -4,7 +4,7 @@
 // This file only declares the command line. Each command runs with a `Session`, which has the client, the printer and
 // the values of the global flags.
 import { homedir, userInfo } from 'node:os'
-import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
+import { Command, CommanderError, InvalidArgumentError, Option, type CommandOptions } from 'commander'
 import type { MatcherMode } from '../../alerting/alertmanager/matching/matchers.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { readGoDuration } from '../../core/model/go-duration.ts'
@@ -137,9 +137,9 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
   program.configureHelp({ ...readableDefaults, showGlobalOptions: true })
 
   // `verb` adds a command that runs something, and `group` one that only has subcommands
-  const verb = (parent: Command, usage: string, about: string, run: Run, isDefault = false): Command =>
+  const verb = (parent: Command, usage: string, about: string, run: Run, options: CommandOptions = {}): Command =>
     parent
-      .command(usage, { isDefault })
+      .command(usage, options)
       .description(about)
       .action(async (...given: unknown[]) => {
         // Commander passes the positional arguments if the command declares any, then the flags, then the command
@@ -164,7 +164,7 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
   )
   const cluster = group(program, 'cluster', 'Shows the state of the cluster and its peers.')
   const showCluster: Run = async (session) => io.write(session.printer.cluster((await statusOf(session)).cluster))
-  verb(cluster, 'show', 'Shows the state of the cluster and its peers.', showCluster, true)
+  verb(cluster, 'show', 'Shows the state of the cluster and its peers.', showCluster, { isDefault: true })
   configCommands(group(program, 'config', 'Shows the configuration of an Alertmanager.'), verb, group)
   templateCommands(group(program, 'template', 'Tests templates.'), verb)
   ownCommands(program, verb, group)
@@ -173,7 +173,7 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
 }
 
 /** Adds a command that runs something. The default one runs if its parent is given no subcommand. */
-type Verb = (parent: Command, usage: string, about: string, run: Run, isDefault?: boolean) => Command
+type Verb = (parent: Command, usage: string, about: string, run: Run, options?: CommandOptions) => Command
 /** Adds a command that only has subcommands. */
 type Group = (parent: Command, name: string, about: string) => Command
 
@@ -203,7 +203,7 @@ function alertCommands(alert: Command, verb: Verb): void {
     'query [matchers...]',
     `Lists alerts. ${wordsHelp}`,
     (session, words, flags: AlertQuery) => queryAlerts(words, flags, session),
-    true,
+    { isDefault: true },
   )
     .option('-i, --inhibited', 'list inhibited alerts', false)
     .option('-s, --silenced', 'list silenced alerts', false)
@@ -259,7 +259,7 @@ function silenceCommands(silence: Command, verb: Verb): void {
         },
         session,
       ),
-    true,
+    { isDefault: true },
   )
     .option('--expired', 'list expired silences', false)
     .option('-q, --quiet', 'print only ids', false)
@@ -290,7 +290,7 @@ function configCommands(config: Command, verb: Verb, group: Group): void {
     'show',
     'Shows the configuration of an Alertmanager.',
     async (session) => session.io.write(session.printer.config(await statusOf(session))),
-    true,
+    { isDefault: true },
   )
   const routes = group(config, 'routes', 'Shows the routing tree of a file or of an Alertmanager.').option(
     '--config.file <file>',
@@ -298,7 +298,7 @@ function configCommands(config: Command, verb: Verb, group: Group): void {
     '',
   )
   const configFile = (): string => routes.opts<Record<string, string>>()['config.file']!
-  verb(routes, 'show', 'Shows the routing tree.', (session) => showRoutes(configFile(), session), true)
+  verb(routes, 'show', 'Shows the routing tree.', (session) => showRoutes(configFile(), session), { isDefault: true })
   verb(
     routes,
     'test [labels...]',
@@ -405,7 +405,7 @@ function incidentCommands(incident: Command, verb: Verb): void {
       'query [matchers...]',
       `Lists incidents, the latest first. ${wordsHelp}`,
       (session, words, flags: IncidentFlags) => queryIncidents(words, flags, isJson(), session),
-      true,
+      { isDefault: true },
     ),
   )
     .option('--limit <count>', 'number of incidents on a page', '100')

@@ -30,13 +30,14 @@ function matchingTree(route: Route, labels: Labels): Branch {
 
 function drawTree(root: Branch): string {
   const lines = ['.']
-  const draw = ({ text, branches }: Branch, indent: string, isLast: boolean): void => {
-    lines.push(`${indent}${isLast ? '└── ' : '├── '}${text}`)
-    branches.forEach((branch, i) =>
-      draw(branch, `${indent}${isLast ? '    ' : '│\u00a0\u00a0 '}`, i === branches.length - 1),
-    )
+  const draw = (siblings: readonly Branch[], indent: string): void => {
+    for (const [i, { text, branches }] of siblings.entries()) {
+      const isLast = i === siblings.length - 1
+      lines.push(`${indent}${isLast ? '└── ' : '├── '}${text}`)
+      draw(branches, `${indent}${isLast ? '    ' : '│\u00a0\u00a0 '}`)
+    }
   }
-  draw(root, '', true)
+  draw([root], '')
   return `${lines.join('\n')}\n`
 }
 

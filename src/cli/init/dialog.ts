@@ -19,13 +19,18 @@ export interface Dialog {
 export function terminalDialog(screen: NodeJS.WriteStream, beforeAsking: () => void, unanswered: string): Dialog {
   let isMuted = false
   const open = (): Readonly<{ reader: Interface; lines: AsyncIterator<string> }> => {
-    const output = new Writable({ write: (chunk: Buffer, _, done) => (isMuted || screen.write(chunk), done()) })
+    const output = new Writable({
+      write(chunk: Buffer, _, done) {
+        if (!isMuted) screen.write(chunk)
+        done()
+      },
+    })
     const reader = createInterface({ input: process.stdin, output, terminal: process.stdin.isTTY, historySize: 0 })
     reader.on('SIGINT', () => reader.close())
     return { reader, lines: reader[Symbol.asyncIterator]() }
   }
   let opened: ReturnType<typeof open> | undefined
-  const readLine = async (prompt: string, isSecret: boolean): Promise<string> => {
+  const readLine = async (prompt: string, { isSecret = false } = {}): Promise<string> => {
     const { reader, lines } = (opened ??= open())
     beforeAsking()
     screen.write(prompt)
@@ -40,11 +45,11 @@ export function terminalDialog(screen: NodeJS.WriteStream, beforeAsking: () => v
   return {
     async ask(question, otherwise) {
       for (;;) {
-        const answer = (await readLine(`${question}${otherwise ? ` [${otherwise}]` : ''}: `, false)).trim() || otherwise
+        const answer = (await readLine(`${question}${otherwise ? ` [${otherwise}]` : ''}: `)).trim() || otherwise
         if (answer !== undefined) return answer
       }
     },
-    askSecret: (question) => readLine(`${question}: `, true),
+    askSecret: (question) => readLine(`${question}: `, { isSecret: true }),
     close: () => opened?.reader.close(),
   }
 }

@@ -45,7 +45,7 @@ export function parseEnvironmentFile(text: string): EnvironmentFile {
   for (const { 0: statement, index, groups = {} } of text.matchAll(statements)) {
     const { key = '', quoted = '', bare } = groups
     const name = key.replace(/[ \t]+$/, '')
-    const report = (message: string, isCorrupted = false): void =>
+    const report = (message: string, { isCorrupted = false } = {}): void =>
       void mistakes.push({ line: lineAt(text, index), name, message, isCorrupted })
 
     if (/^\ufeff?([#;]|$)/.test(statement)) {
@@ -59,7 +59,7 @@ export function parseEnvironmentFile(text: string): EnvironmentFile {
       variables.set(name, (quoted.match(quotedPart) ?? []).map(unquote).join('') + unescapeBare(bare))
 
       const corruption = corruptionOf(quoted, bare)
-      if (corruption !== null) report(`${name}: ${corruption}`, true)
+      if (corruption !== null) report(`${name}: ${corruption}`, { isCorrupted: true })
       else if (/[ \t]#/.test(bare)) report(`${name}: systemd takes # and the text after it as part of the value`)
     }
   }

@@ -260,7 +260,9 @@ export class Installation {
     const names = Array.from({ length: this.#needs.alertmanagers }, (_, i) => `a${i + 1}`)
     const ports = await Promise.all(names.map(async () => ({ web: await freePort(), gossip: await freePort() })))
     // With `true`, a door also forwards UDP
-    const gossipDoors = await Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.gossip, true)))
+    const gossipDoors = await Promise.all(
+      names.map((name, i) => this.network.door(name, ports[i]!.gossip, { isGossip: true })),
+    )
     for (const [i, name] of names.entries()) {
       const home = this.#makeHome(name)
       const { web, gossip } = ports[i]!

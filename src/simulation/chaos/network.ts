@@ -50,7 +50,7 @@ export class Network {
   }
 
   /** Opens a port that leads to another one. `isGossip`: also for datagrams. */
-  async door(to: string, port: number, isGossip = false): Promise<number> {
+  async door(to: string, port: number, { isGossip = false } = {}): Promise<number> {
     const server = createServer(
       { allowHalfOpen: true, noDelay: true },
       (socket) => void this.#connected(socket, to, port),
