@@ -13,6 +13,7 @@ backtest:
     src/storage/tsdb,
     actors,
   ]
+rule-tests: [src/core, src/promql, src/alerting/rules, src/alerting/template, src/web/api/prometheus/time-text.ts]
 trial:
   [
     src/core,

@@ -31,3 +31,15 @@ data-directory: [*services, cluster/embedded/log-format.ts, src/storage]
 
 # The tools use a bucket without a server
 bucket: [src/core, protocols/http, protocols/bus/history-messages.ts, src/promql/kernels, src/config, src/storage/tsdb]
+# And so a data directory
+offline:
+  [
+    src/core,
+    protocols/exposition,
+    src/promql/parse,
+    src/alerting/rules,
+    cluster/embedded,
+    src/storage/tsdb,
+    src/storage/shards,
+    src/storage/data-directory,
+  ]

@@ -6,7 +6,7 @@ import { sourceFiles } from './source.ts'
 const servers = sourceFiles().filter(
   ({ path }) =>
     /^(actors|cluster|src)\//.test(path) &&
-    !/^src\/(web\/ui|cli\/(?!serve|alertmanager|pushgateway))|\/simulat/.test(path),
+    !/^src\/(web\/ui|storage\/offline|cli\/(?!serve|alertmanager|pushgateway))|\/simulat/.test(path),
 )
 
 /** Promises that outlive a call, although they may be rejected. */

@@ -2,7 +2,8 @@ import { posix } from 'node:path'
 import { expect, it } from 'vitest'
 import { sourceFiles } from './source.ts'
 
-const adapters = /^(src\/(core\/ports|config)\/node|src\/web\/(login|ui)|cluster\/nats)\//
+// src/simulation/chaos/ runs real processes on a real network
+const adapters = /^(src\/(core\/ports|config)\/node|src\/web\/(login|ui)|src\/simulation\/chaos|cluster\/nats)\//
 const programs = /^(src\/(cli|library)\/|src\/server\/(?!saved-rules\/|tracing\/|rule-store\.ts)|scripts\/|test\/)/
 
 /** Code without comments and string contents: good enough to look for names. */

@@ -87,6 +87,8 @@ it('only the composition root names adapters', () => {
       ) &&
       // Only an encoding, which the check for newer formats reads
       imported !== 'cluster/embedded/log-format.ts' &&
+      // Tools read the log of a single server from its files
+      path !== 'src/storage/offline/head.ts' &&
       // A backtest runs an Alertmanager on a simulated clock
       !within(path, 'src/analysis/backtest') &&
       // Adapters themselves: they open the listeners of HTTP, and connect the libraries for logins

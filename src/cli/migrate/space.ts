@@ -97,7 +97,7 @@ export async function checkSpaceForReturn(
   const plan = plannedBlocks(disk, from, to)
   // Promhive's log and snapshots become blocks, which are smaller
   const headBytes = sizeOf(from, ['promhive/shards', 'promhive/log'])
-  const blockBytes = bytesToCopy(plan, await shareMount(host, from, to))
+  const blockBytes = bytesToCopy(plan, { canLink: await shareMount(host, from, to) })
   const { summary, neededBytes, freeBytes } = estimate(host, to, blockBytes, headBytes)
   if (neededBytes > freeBytes) throw refusal(`${summary} Make room there`)
   if (!plan.some(({ block }) => isDense(block.meta))) return [summary]

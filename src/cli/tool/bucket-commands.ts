@@ -1,5 +1,6 @@
 // The commands and flags of `promhive tool bucket`.
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { OpenedBucket } from '../../storage/bucket/tools/opened-bucket.ts'
 import type * as BucketVerbs from './bucket.ts'
 import type { BucketFlags } from './bucket.ts'
 import type { CleanupFlags, MarkFlags } from './bucket-cleanup.ts'
@@ -10,7 +11,7 @@ import type { UploadFlags } from './bucket-upload.ts'
 import { gatherPairs, readDuration, type Verb } from './command-line.ts'
 import { bucketPorts, progressBar, type ToolIo } from './tool-io.ts'
 
-type BucketTool = BucketVerbs.OpenedBucket & Readonly<{ of: typeof BucketVerbs }>
+type BucketTool = OpenedBucket & Readonly<{ of: typeof BucketVerbs }>
 
 function labelsOption(name: string, about: string): Option {
   return new Option(`--${name} <name=value>`, `${about}; may be repeated`).argParser(gatherPairs).default({}, 'none')

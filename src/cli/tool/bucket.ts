@@ -1,28 +1,17 @@
 // `bucket ls`, `inspect`, `verify`: lists and checks the blocks in a Thanos bucket.
-import { Cancel } from '../../core/base/cancel.ts'
-import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
-import { overlaps } from '../../storage/bucket/overview.ts'
-import { RemoteBlock } from '../../storage/bucket/blocks/reader.ts'
+import { labelsToObject, printLabels } from '../../core/model/labels.ts'
+import { withPatches } from '../../storage/bucket/blocks/patches.ts'
+import { CatalogReader, type Catalog, type CatalogEntry } from '../../storage/bucket/catalog.ts'
 import type { Bucket } from '../../storage/bucket/clients/bucket.ts'
-import { type Catalog, CatalogReader, type CatalogEntry } from '../../storage/bucket/catalog.ts'
-import { FetchedFiles } from '../../storage/bucket/fetched-files.ts'
-import { Fetcher } from '../../storage/bucket/fetcher.ts'
 import { objstoreConfigOf, openBucket } from '../../storage/bucket/clients/open.ts'
 import type { BucketPorts } from '../../storage/bucket/clients/requests.ts'
-import { labelsToObject, printLabels } from '../../core/model/labels.ts'
-import { PageCache } from '../../storage/tsdb/block/pages.ts'
+import { findProblems } from '../../storage/bucket/tools/verify.ts'
 import { exitCodes } from './check/io.ts'
 import { alignColumns, bytesText, durationText, timeText } from './tsdb/table.ts'
-import { withPatches } from '../../storage/bucket/blocks/patches.ts'
 
 export type BucketFlags = Readonly<{ 'objstore.configFile'?: string; 'objstore.config'?: string }>
-/** `temporary`: a directory that a tool may create, and must remove. */
-export type OpenedBucket = Readonly<{
-  bucket: Bucket
-  catalog: Catalog
-  ports: BucketPorts & Readonly<{ temporary: string }>
-}>
 type Print = (line: string) => void
 
 export async function withBucket(
@@ -86,61 +75,29 @@ function rowOf({ block, bytes, marks, markedForDeletionMs }: CatalogEntry, isRea
   const more = [...marks].filter((mark) => mark !== 'deletion-mark.json').map((mark) => mark.replace('-mark.json', ''))
   return [
     block.ulid,
-    timeText(block.minTime, true),
+    timeText(block.minTime),
     durationText(block.maxTime - block.minTime),
     block.resolutionMs === 0 ? 'raw' : durationText(block.resolutionMs),
     String(block.level),
     String(block.series),
     String(block.samples),
-    bytesText(bytes, true),
+    bytesText(bytes),
     [state, ...more].join(', '),
     printLabels(block.labels),
   ]
 }
 
-/** Reads the index of each block and, if wanted, its chunks. Prints problems; the exit code is 1 if there are any. */
+/** The exit code is 1 if there are problems. */
 export async function verifyBucket(
   bucket: Bucket,
-  { blocks, partial, problems }: Catalog,
+  catalog: Catalog,
   withChunks: boolean,
   { disk }: Pick<BucketPorts, 'disk'>,
   temporary: string,
   print: Print,
 ): Promise<number> {
-  const found = [
-    ...problems,
-    ...partial.map((ulid) => `${ulid} is half uploaded: it has no meta.json`),
-    ...overlaps(blocks),
-  ]
-  const files = new FetchedFiles(disk, temporary, Infinity)
-  const fetcher = new Fetcher(bucket, files)
-  const signal = new Cancel()
-  try {
-    for (const block of blocks) {
-      let series = 0
-      try {
-        const open = await RemoteBlock.open(block, fetcher, new PageCache(8 << 20), signal)
-        await open.read(
-          [],
-          { startMs: block.minTime, endMs: block.maxTime - 1 },
-          withChunks,
-          signal,
-          () => void series++,
-        )
-        open.close()
-        if (series < block.series)
-          found.push(
-            `${block.ulid}: its index has ${series} series with samples in its time, and its meta.json says ${block.series}`,
-          )
-      } catch (thrown) {
-        found.push(`${block.ulid}: ${messageOf(thrown)}`)
-      }
-      files.forget(() => true)
-    }
-  } finally {
-    files.close()
-    disk.remove(temporary)
-  }
+  const found = await findProblems(bucket, catalog, { withChunks, disk, temporary })
+  const { blocks } = catalog
   for (const problem of found) print(problem)
   print(found.length === 0 ? `${blocks.length} blocks are good` : `${found.length} problems in ${blocks.length} blocks`)
   return found.length === 0 ? exitCodes.success : exitCodes.failure

@@ -15,11 +15,10 @@ export function junitSuite(name: string): JunitSuite {
   return { name, tests: 0, failures: 0, errors: 0, timestamp: '', cases: [] }
 }
 
-/** Adds a case. @param counted whether the case counts as a test. */
-export function junitCase(suite: JunitSuite, name: string, counted: boolean): JunitCase {
+/** Adds a case, without counting it as a test. */
+export function junitCase(suite: JunitSuite, name: string): JunitCase {
   const made: JunitCase = { name, failures: [], error: '' }
   suite.cases.push(made)
-  if (counted) suite.tests++
   return made
 }
 

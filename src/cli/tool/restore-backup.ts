@@ -3,18 +3,14 @@
 // ones cannot reach the backup.
 import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { filesBelow } from '../../core/ports/files-below.ts'
-import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
-import { decodeSilence, encodeSilence } from '../../../protocols/alertmanager/silence.ts'
-import { msToNs } from '../../../protocols/alertmanager/timestamp.ts'
 import { stateFolders } from '../../../protocols/http/backup-responses.ts'
-import { acknowledgementOf } from '../../alerting/alertmanager/muting/acknowledgements.ts'
+import { endAcknowledgements, makeRepeatsDue } from '../../alerting/alertmanager/restored-state.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
+import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
+import { filesBelow } from '../../core/ports/files-below.ts'
 import { isUsedByServer } from '../../storage/data-directory/dense-mark.ts'
 import { recordRestoredBlocks } from '../../storage/data-directory/restored-blocks.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { readMeta } from '../../storage/tsdb/block/meta.ts'
 import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
@@ -24,7 +20,6 @@ const pieceBytes = 4 << 20
  * Beyond this age, the alerting state of a backup is outdated. It is the default of --rules.alert.for-outage-tolerance.
  */
 const recentMs = 3_600_000
-const yearMs = 365 * 86_400_000
 
 /** Returns the number of blocks. After an error, the destination is empty. */
 export async function restoreBackup(
@@ -61,38 +56,6 @@ export async function restoreBackup(
     }
   })
   return blocks.length
-}
-
-/**
- * Dates the entries of the notification log back by a year, so that alerts which fire after the restore page again: the
- * original server may have resolved them since the backup. Removing the entries would lose the notifications for alerts
- * that have ended.
- */
-function makeRepeatsDue(disk: Disk, path: string): void {
-  if (!disk.exists(path)) return
-  const entries: Uint8Array[] = []
-  splitDelimited(disk.read(path), ({ message }) => {
-    const entry = decodeNotification(message)
-    entries.push(encodeNotification({ ...entry, sentAtNs: entry.sentAtNs - msToNs(yearMs) }))
-  })
-  replaceFile(disk, path, Buffer.concat(entries))
-}
-
-/**
- * Ends the silences that acknowledge alerts. Restored alerts keep their start, so such a silence would mute an outage
- * that has begun since the backup.
- */
-function endAcknowledgements(disk: Disk, path: string, nowMs: number): void {
-  if (!disk.exists(path)) return
-  const nowNs = msToNs(nowMs)
-  const versions: Uint8Array[] = []
-  splitDelimited(disk.read(path), ({ whole, message }) => {
-    const entry = decodeSilence(message)
-    const mustEnd = entry.endsAtNs > nowNs && acknowledgementOf(entry.silence) !== null
-    // Only 1 ns newer, because the file may also have a later version of the silence, which must stay the newest
-    versions.push(mustEnd ? encodeSilence({ ...entry, endsAtNs: nowNs, updatedAtNs: entry.updatedAtNs + 1n }) : whole)
-  })
-  replaceFile(disk, path, Buffer.concat(versions))
 }
 
 /**

@@ -1,50 +1,19 @@
 // `test rules`: evaluates rules over the series in test files, and compares alerts and query results.
 // Source: prometheus cmd/promtool/unittest.go.
-import { appendAll } from '../../core/base/append-all.ts'
-import { messageOf } from '../../core/base/errors.ts'
-import { silentLogger } from '../../core/base/logger.ts'
-import { MetricsRegistry } from '../../core/base/metrics.ts'
-import { printProblem } from '../../core/schema/problem.ts'
-import type { ConfigProblem } from '../../core/schema/problem.ts'
-import { readText } from '../../config/config-files.ts'
-import { joinDirectory } from '../../core/schema/schema.ts'
-import { parseRuleFile } from '../../config/rule-files.ts'
-import { printDuration } from '../../core/model/duration.ts'
-import { printTestHistogram } from '../../core/model/histogram-text.ts'
-import {
-  compareLabels,
-  compareText,
-  labelsEqual,
-  labelsFrom,
-  labelsFromObject,
-  labelsKey,
-  labelsToObject,
-  printLabels,
-  quote,
-} from '../../core/model/labels.ts'
-import type { Labels } from '../../core/model/labels.ts'
-import { formatFloatE } from '../../core/model/number-text.ts'
-import { compileRegex } from '../../core/model/regex.ts'
-import type { PromqlFeatures } from '../../promql/ast.ts'
-import { parseMetricSelector, printProblem as printQueryProblem } from '../../promql/parse/parse.ts'
-import { EvaluationPlaces } from '../../alerting/rules/group-queries.ts'
-import { GroupState, groupKey } from '../../alerting/rules/group.ts'
-import { ruleSettings } from '../../alerting/rules/environment.ts'
-import { defaultRuleFlags } from '../../alerting/rules/options.ts'
-import type { RuleGroup } from '../../alerting/rules/options.ts'
-import type { QueryFunction } from '../../alerting/rules/querying.ts'
-import { RuleMetrics } from '../../alerting/rules/rule-metrics.ts'
 import { printDuration as printGoDuration } from '../../alerting/template/time.ts'
-import type { CheckIo, ExitCode } from './check/io.ts'
-import { exitCodes } from './check/io.ts'
-import { jsonDifference, type Shown } from '../../analysis/rule-tests/json-difference.ts'
-import type { JunitSuite } from './junit.ts'
-import { junitCase, junitSuite, printJunit } from './junit.ts'
+import { GroupTest, type GroupTestOptions } from '../../analysis/rule-tests/group-test.ts'
+import { parseRuleTestFile, type RuleTestFile } from '../../analysis/rule-tests/test-file.ts'
+import { readText } from '../../config/config-files.ts'
+import { parseRuleFile } from '../../config/rule-files.ts'
+import { appendAll } from '../../core/base/append-all.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { compileRegex } from '../../core/model/regex.ts'
+import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
+import { joinDirectory } from '../../core/schema/schema.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
 import { ruleChecks } from '../../server/prometheus/rule-checks.ts'
-import type { RuleTestStorage } from '../../analysis/rule-tests/storage.ts'
-import { openRuleTestStorage, parseExpectedHistogram } from '../../analysis/rule-tests/storage.ts'
-import type { AlertTest, ExprTest, RuleTestFile, RuleTestGroup } from '../../analysis/rule-tests/test-file.ts'
-import { parseRuleTestFile, readStart } from '../../analysis/rule-tests/test-file.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
+import { junitCase, junitSuite, printJunit, type JunitSuite } from './junit.ts'
 
 export type TestRulesOptions = Readonly<{
   /** --run: patterns for the names of test groups; empty: all. */
@@ -91,7 +60,7 @@ async function testFile(
 ): Promise<readonly string[]> {
   const abort = (errors: string[]): string[] => {
     suite.errors++
-    junitCase(suite, 'unknown', false).error = errors.join('\n')
+    junitCase(suite, 'unknown').error = errors.join('\n')
     return errors
   }
   const unread: ConfigProblem[] = []
@@ -114,18 +83,25 @@ async function testFile(
   })
   suite.timestamp = new Date(options.nowMs()).toISOString().slice(0, 19)
   const run = options.run.length === 0 ? null : compileRegex(options.run.join('|'))
+  const groupOptions: GroupTestOptions = {
+    ...options,
+    intervalMs,
+    order,
+    ruleFiles,
+    fuzzy: parsed.fuzzy_compare,
+    readRuleFile: (path) => readRuleFile(path, options, io),
+    onDump: options.debug ? (dump, offsetMs) => printDump(dump, offsetMs, io) : null,
+  }
+
   const errors: string[] = []
   for (const [i, test] of parsed.tests.entries()) {
     if (run !== null && !run.test(test.name)) continue
     const name = test.name === '' ? `unnamed#${i}` : test.name
-    const testCase = junitCase(suite, name, true)
+    const testCase = junitCase(suite, name)
+    suite.tests++
     const started = options.monotonicMs()
     if (options.debug) io.printError(`DEBUG: Starting test ${name}`)
-    const found = await new GroupTest(
-      test,
-      { ...options, intervalMs, order, ruleFiles, fuzzy: parsed.fuzzy_compare },
-      io,
-    ).run()
+    const found = await new GroupTest(test, groupOptions).run()
     if (options.debug)
       io.printError(
         `DEBUG: Test ${name} finished, took ${printGoDuration(BigInt(Math.round((options.monotonicMs() - started) * 1e6)))}`,
@@ -141,293 +117,18 @@ function isProblems(parsed: RuleTestFile | readonly unknown[]): parsed is Extrac
   return Array.isArray(parsed)
 }
 
-type GroupTestOptions = TestRulesOptions &
-  Readonly<{
-    /** Evaluation interval, which replaces those of the rule groups. */
-    intervalMs: number
-    order: ReadonlyMap<string, number>
-    ruleFiles: readonly string[]
-    fuzzy: boolean
-  }>
-
-type SeenAlert = Readonly<{ labels: Labels; annotations: Labels }>
-
-/** An entry under `tests:`. */
-class GroupTest {
-  readonly #test: RuleTestGroup
-  readonly #options: GroupTestOptions
-  readonly #io: CheckIo
-  readonly #errors: string[] = []
-
-  constructor(test: RuleTestGroup, options: GroupTestOptions, io: CheckIo) {
-    this.#test = test
-    this.#options = options
-    this.#io = io
-  }
-
-  async run(): Promise<readonly string[]> {
-    const { features, intervalMs } = this.#options
-    const startMs = readStart(this.#test.start_timestamp) ?? 0
-    const storage = openRuleTestStorage(this.#script(), {
-      startMs,
-      valuesMax: Math.floor(this.#endMs / this.#sampleIntervalMs) + 1,
-      defaultSubqueryStepMs: intervalMs,
-      features,
-    })
-    if (typeof storage === 'string') return [storage]
-    try {
-      const groups = this.#loadGroups(storage)
-      if (groups === null) return this.#errors
-      if (!(await this.#evaluate(groups, storage, startMs))) return this.#errors
-      for (const test of this.#test.promql_expr_test) await this.#compareResponse(test, startMs, storage.query)
-      if (this.#options.debug) {
-        this.#io.printError(`DEBUG: Dump of all data (input_series and rules) at ${printDuration(this.#endMs)}:`)
-        this.#io.printError(storage.dump(startMs + this.#endMs))
-      }
-      return this.#errors
-    } finally {
-      storage.close()
-    }
-  }
-
-  /** The last time that a test uses, from the start. */
-  get #endMs(): number {
-    const { alert_rule_test: alertTests, promql_expr_test: exprTests } = this.#test
-    return [...alertTests, ...exprTests].reduce((end, test) => Math.max(end, test.eval_time), 0)
-  }
-
-  get #sampleIntervalMs(): number {
-    return this.#test.interval === 0 ? this.#options.intervalMs : this.#test.interval
-  }
-
-  #script(): string {
-    return `load ${printDuration(this.#sampleIntervalMs)}\n${this.#test.input_series.map(({ series, values }) => `  ${series} ${values}\n`).join('')}`
-  }
-
-  #loadGroups(storage: RuleTestStorage): GroupState[] | null {
-    const { features, ignoreUnknownFields, ruleFiles, order, monotonicMs } = this.#options
-    const found = new Map<string, RuleGroup>()
-    for (const file of ruleFiles) {
-      const unread: ConfigProblem[] = []
-      const source = readText(file, this.#io, unread)
-      const { groups, problems } =
-        source === null
-          ? { groups: [], problems: unread }
-          : parseRuleFile(source, file, { ...ruleChecks(features), ignoreUnknownFields })
-      if (problems.length > 0) {
-        appendAll(this.#errors, problems.map(printProblem))
-        return null
-      }
-      for (const group of groups) found.set(groupKey(group), group)
-    }
-    const environment = {
-      query: storage.query,
-      selectLast: () => Promise.reject(new Error('BUG: a rule test restores nothing')),
-      appender: storage.appender,
-      notify: () => {},
-      nowMs: () => 0,
-      monotonicMs,
-      logger: silentLogger,
-      metrics: new RuleMetrics(new MetricsRegistry()),
-      flags: { ...defaultRuleFlags, externalUrl: this.#test.external_url },
-      features,
-      settings: ruleSettings(labelsFromObject(this.#test.external_labels), 0),
-      places: new EvaluationPlaces(0),
-    }
-    const interval = this.#sampleIntervalMs
-    const rank = (group: GroupState): number => order.get(group.options.name) ?? 0
-    return Array.from(
-      found.values(),
-      (group) => new GroupState(group, group.intervalMs ?? interval, false, environment),
-    ).sort((a, b) => rank(a) - rank(b))
-  }
-
-  /**
-   * Evaluates all groups up to the last time that a test uses, and compares alerts at the given times. Returns false if
-   * a rule fails.
-   */
-  async #evaluate(groups: readonly GroupState[], storage: RuleTestStorage, startMs: number): Promise<boolean> {
-    const { intervalMs } = this.#options
-    const { alert_rule_test: alertTests, name } = this.#test
-    for (const { alertname, eval_time: evalMs } of alertTests) {
-      if (alertname !== '') continue
-      const where = name === '' ? '' : ` (in TestGroup ${name})`
-      this.#errors.push(
-        `an item under alert_rule_test misses required attribute alertname at eval_time ${printDuration(evalMs)}${where}`,
-      )
-      return false
-    }
-    const endMs = this.#endMs
-    const byTime = alertTests.toSorted((a, b) => a.eval_time - b.eval_time)
-    let next = 0
-    for (let offsetMs = 0; offsetMs <= endMs; offsetMs += intervalMs) {
-      const timeMs = startMs + offsetMs
-      const problem = storage.loadUntil(timeMs)
-      if (problem !== null) this.#errors.push(problem)
-      else {
-        const failures: string[] = []
-        for (const group of groups) {
-          await group.evaluate(timeMs)
-          for (const rule of group.status().rules) {
-            if (rule.lastError === '') continue
-            failures.push(
-              `    rule: ${rule.name}, time: ${printGoDuration(BigInt(timeMs) * 1_000_000n)}, err: ${rule.lastError}`,
-            )
-          }
-        }
-        appendAll(this.#errors, failures)
-        if (failures.length > 0) return false
-      }
-      // A test with a time between two evaluations uses the earlier one
-      for (; next < byTime.length && byTime[next]!.eval_time < offsetMs + intervalMs; next++)
-        this.#compareAlerts(byTime[next]!, groups)
-    }
-    return true
-  }
-
-  #compareAlerts(test: AlertTest, groups: readonly GroupState[]): void {
-    const got: SeenAlert[] = []
-    for (const group of groups) {
-      for (const rule of group.status().rules) {
-        if (rule.kind !== 'alerting' || rule.name !== test.alertname) continue
-        for (const { state, labels, annotations } of rule.alerts)
-          if (state === 'firing') got.push({ labels, annotations })
-      }
-    }
-    const expected = test.exp_alerts.map((alert): SeenAlert => ({
-      labels: written({ ...alert.exp_labels, alertname: test.alertname }),
-      annotations: written(alert.exp_annotations),
-    }))
-    for (const list of [got, expected]) {
-      list.sort((a, b) => compareLabels(a.labels, b.labels) || compareLabels(a.annotations, b.annotations))
-    }
-    const same = (a: SeenAlert, b: SeenAlert | undefined): boolean =>
-      b !== undefined && labelsEqual(a.labels, b.labels) && labelsEqual(a.annotations, b.annotations)
-    if (expected.length === got.length && expected.every((alert, i) => same(alert, got[i]))) return
-    const head = `${this.#test.name === '' ? '' : `    name: ${this.#test.name},\n`}    alertname: ${test.alertname}, time: ${printDuration(test.eval_time)}, \n`
-    if (this.#options.diff) {
-      this.#errors.push(`${head}        diff: ${indent(jsonDifference(shown(expected), shown(got)), '            ')}`)
-    } else {
-      const exp = indent(printAlerts(expected), '            ')
-      this.#errors.push(`${head}        exp:${exp}, \n        got:${indent(printAlerts(got), '            ')}`)
-    }
-  }
-
-  async #compareResponse(test: ExprTest, startMs: number, query: QueryFunction): Promise<void> {
-    const head = `    expr: ${quote(test.expr)}, time: ${printDuration(test.eval_time)},`
-    const got: Sample[] = []
-    try {
-      const { labels, values, histograms } = await query(
-        test.expr,
-        startMs + test.eval_time,
-        new AbortController().signal,
-      )
-      labels.forEach((each, i) => {
-        const histogram = histograms?.[i] ?? null
-        got.push({
-          labels: each,
-          value: histogram === null ? values[i]! : 0,
-          histogram: histogram === null ? '' : printTestHistogram(histogram),
-        })
-      })
-    } catch (thrown) {
-      this.#errors.push(`${head} err: ${messageOf(thrown)}`)
-      return
-    }
-    const expected: Sample[] = []
-    for (const sample of test.exp_samples) {
-      const read = this.#readSample(sample)
-      if (typeof read === 'string') {
-        this.#errors.push(`${head} err: labels ${quote(sample.labels)}: ${read}`)
-        return
-      }
-      expected.push(read)
-    }
-    const byLabels = (a: Sample, b: Sample): number => compareLabels(a.labels, b.labels)
-    got.sort(byLabels)
-    expected.sort(byLabels)
-    const same = (a: Sample, b: Sample): boolean =>
-      labelsKey(a.labels) === labelsKey(b.labels) && a.histogram === b.histogram && this.#sameValue(a.value, b.value)
-    if (expected.length === got.length && expected.every((sample, i) => same(sample, got[i]!))) return
-    this.#errors.push(`${head}\n        exp: ${printSamples(expected)}\n        got: ${printSamples(got)}`)
-  }
-
-  #readSample(sample: ExprTest['exp_samples'][number]): Sample | string {
-    const labels = readMetric(sample.labels)
-    if (typeof labels === 'string') return labels
-    if (sample.histogram === '') return { labels, value: sample.value, histogram: '' }
-    const histogram = parseExpectedHistogram(sample.histogram)
-    return typeof histogram === 'string'
-      ? histogram
-      : { labels, value: sample.value, histogram: printTestHistogram(histogram) }
-  }
-
-  /** With fuzzy_compare, neighbouring floats count as equal. */
-  #sameValue(a: number, b: number): boolean {
-    if (a === b) return true
-    return (
-      this.#options.fuzzy && Number.isFinite(a) && Number.isFinite(b) && [1n, -1n].includes(ordinal(a) - ordinal(b))
-    )
-  }
+function readRuleFile(
+  file: string,
+  { features, ignoreUnknownFields }: TestRulesOptions,
+  io: CheckIo,
+): ReturnType<GroupTestOptions['readRuleFile']> {
+  const unread: ConfigProblem[] = []
+  const source = readText(file, io, unread)
+  if (source === null) return { groups: [], problems: unread }
+  return parseRuleFile(source, file, { ...ruleChecks(features), ignoreUnknownFields })
 }
 
-/** Alerts for the output. If there are none, promtool shows one without labels. */
-function shown(alerts: readonly SeenAlert[]): Shown {
-  const all = alerts.length === 0 ? [{ labels: [], annotations: [] }] : alerts
-  return all.map(({ labels, annotations }) => ({
-    Labels: labelsToObject(labels),
-    Annotations: labelsToObject(annotations),
-  }))
-}
-
-/** Labels and annotations, including empty ones: promtool distinguishes an empty value from a missing one. */
-function written(pairs: Readonly<Record<string, string>>): Labels {
-  return Object.entries(pairs)
-    .sort(([a], [b]) => compareText(a, b))
-    .flat()
-}
-
-type Sample = Readonly<{ labels: Labels; value: number; histogram: string }>
-
-const scratch = new DataView(new ArrayBuffer(8))
-
-/** Numbers the floats in ascending order, so that neighbours differ by one. */
-function ordinal(value: number): bigint {
-  scratch.setFloat64(0, value)
-  const bits = scratch.getBigInt64(0)
-  return bits < 0n ? -(bits & 0x7fffffffffffffffn) : bits
-}
-
-/** Parses `name{label="value"}`. An empty text is the empty label set. */
-function readMetric(text: string): Labels | string {
-  if (text.trim() === '' || text.trim() === '{}') return []
-  const { matchers, problems } = parseMetricSelector(text)
-  if (matchers === null) return printQueryProblem(text, problems[0]!)
-  const odd = matchers.find((matcher) => matcher.kind !== '=')
-  if (odd !== undefined) return `unexpected label matching operator ${quote(odd.kind)}`
-  return labelsFrom(matchers.map(({ name, value }) => [name, value] as const))
-}
-
-function printSamples(samples: readonly Sample[]): string {
-  if (samples.length === 0) return 'nil'
-  return samples
-    .map(
-      ({ labels, value, histogram }) =>
-        `${printLabels(labels)} ${histogram === '' ? formatFloatE(value).replace('e', 'E') : histogram}`,
-    )
-    .join(', ')
-}
-
-function printAlerts(alerts: readonly SeenAlert[]): string {
-  if (alerts.length === 0) return '[]'
-  const lines = alerts.map(
-    ({ labels, annotations }, i) =>
-      `${i}:${indent(`\nLabels:${printLabels(labels)}\nAnnotations:${printLabels(annotations)}`, '  ')}`,
-  )
-  return `[\n${lines.join(',\n')}\n]`
-}
-
-/** Indents all lines except the first. */
-function indent(text: string, by: string): string {
-  return text.replaceAll('\n', `\n${by}`)
+function printDump(dump: string, offsetMs: number, io: CheckIo): void {
+  io.printError(`DEBUG: Dump of all data (input_series and rules) at ${printDuration(offsetMs)}:`)
+  io.printError(dump)
 }

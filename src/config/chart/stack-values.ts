@@ -1,11 +1,11 @@
 // Keys of kube-prometheus-stack 88, with their names in Promhive's chart. Values below a key are moved with it.
 import { expandLiterals, readYaml, type Values } from './helm-values.ts'
 import { alertmanagerConfig } from './stack-alertmanager.ts'
-import { checkFlag, type FlagValue, type Program } from './stack-flags.ts'
+import { checkFlag, type ActedOnFlags, type FlagValue, type Program } from './stack-flags.ts'
 
 type Found = readonly Readonly<[to: string | readonly string[], value: unknown]>[]
 /** `siblings`: the map that contains the key. `leaveOut` reports a part of the value that has no counterpart. */
-type Context = Readonly<{ siblings: Values; leaveOut: (why: string) => void }>
+type Context = Readonly<{ siblings: Values; leaveOut: (why: string) => void; actedOnFlags: ActedOnFlags }>
 /** Another name, or a function that returns names and values. */
 type Counterpart = string | ((value: never, context: Context) => Found)
 type Container = Readonly<{ name: string; image?: string }>
@@ -34,8 +34,8 @@ const asText =
 
 const flag =
   (program: Program, name: string) =>
-  (value: FlagValue, { leaveOut }: Context): Found => {
-    const checked = checkFlag(program, name, value)
+  (value: FlagValue, { leaveOut, actedOnFlags }: Context): Found => {
+    const checked = checkFlag(program, name, value, actedOnFlags)
     if ('value' in checked) return [[[program, 'extraArgs', name], checked.value]]
     leaveOut(checked.problem)
     return []

@@ -142,7 +142,9 @@ export class ToolDatabase {
     onDamagedBlock?: OnDamagedBlock,
   ): Promise<ToolDatabase> {
     // The head is loaded before the blocks are listed, so samples that a server cuts meanwhile are in one of them
-    const promhiveHead = OwnHead.load(disk, path, (message, isGone) => problems.push({ message, isGone }))
+    const promhiveHead = OwnHead.load(disk, path, (message, cause) =>
+      problems.push({ message, isGone: cause?.isGone ?? false }),
+    )
     const blocks = openAllBlocks(disk, path, onDamagedBlock)
     try {
       for (const block of blocks) {

@@ -40,7 +40,7 @@ import {
 import { loadManifest, type Manifest } from '../shards/shared/manifest-file.ts'
 
 /** Reports a problem. `isGone`: a file is missing, which a running server may have removed. */
-export type ReportProblem = (message: string, isGone: boolean) => void
+export type ReportProblem = (message: string, cause?: Readonly<{ isGone: boolean }>) => void
 
 /** Series of the head, sorted by labels, with their samples. */
 export type HeadSet = Readonly<{
@@ -93,7 +93,9 @@ export class OwnHead {
       (shard) => `${shardDirectory(path, shard)}/chunks`,
       Infinity,
       (problem) =>
-        report(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, !disk.exists(problem.path)),
+        report(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, {
+          isGone: !disk.exists(problem.path),
+        }),
     )
     this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: chunkRange(disk, path) })
 
@@ -117,19 +119,17 @@ export class OwnHead {
       }),
       onDamaged: (name, problem) => {
         const path = `${shardDirectory(this.#path, id)}/${name}`
-        this.#report(
-          `a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`,
-          !this.#disk.exists(path),
-        )
+        this.#report(`a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`, {
+          isGone: !this.#disk.exists(path),
+        })
       },
     })
     if (found !== null) this.#shard(id).restore(found.state)
 
     const manifest = loadManifest(this.#disk, shardDirectory(this.#path, id), (path, problem) =>
-      this.#report(
-        `the file is damaged, deletions of the log are repeated: ${path}: ${problem}`,
-        !this.#disk.exists(path),
-      ),
+      this.#report(`the file is damaged, deletions of the log are repeated: ${path}: ${problem}`, {
+        isGone: !this.#disk.exists(path),
+      }),
     )
     this.#manifests.set(id, manifest)
   }
@@ -139,7 +139,7 @@ export class OwnHead {
     this.#blocks = blocks
     const log = await viewLog(this.#disk, `${this.#path}/promhive/log`, () => Promise.resolve())
     try {
-      for (const damage of log.damage) this.#report(`the log is damaged: ${damage}`, false)
+      for (const damage of log.damage) this.#report(`the log is damaged: ${damage}`)
       for (const id of new Set([...this.#shards.keys(), ...log.shards.keys()])) this.#replayShard(log, this.#shard(id))
     } finally {
       for (const { file } of log.segments) file.close()
@@ -152,7 +152,7 @@ export class OwnHead {
     const end = log.shards.get(shard.id)?.last ?? 0
     if (end < shard.applied) {
       const what = `record ${shard.applied} of shard ${shard.id} is in a snapshot, the log ends at ${end}`
-      this.#report(`the log ends early: ${this.#path}/promhive/log: ${what}`, false)
+      this.#report(`the log ends early: ${this.#path}/promhive/log: ${what}`)
     }
 
     // Outputs of `shard.apply`, which the tools do not need
@@ -170,7 +170,7 @@ export class OwnHead {
         shard.apply(offset, publisher, sequence, bytes, counts, refusals)
       }
     }
-    for (const each of lost) this.#report(lostText(this.#path, shard.id, each), false)
+    for (const each of lost) this.#report(lostText(this.#path, shard.id, each))
   }
 
   /**
@@ -201,7 +201,7 @@ export class OwnHead {
 
     // A running server may just have truncated the log. Take the range out of `lost`, and report it with `isGone`, on
     // which `ToolDatabase.open` can try again
-    if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), true)
+    if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), { isGone: true })
   }
 
   /** The shard with this id, which is created at its first use. */
@@ -328,7 +328,7 @@ function problemLogger(report: ReportProblem): Logger {
     ...silentLogger,
     error: (fields, message) => {
       const details = Object.entries(fields).map(([name, value]) => `${name} ${messageOf(value)}`)
-      report(`${message} (${details.join(', ')})`, false)
+      report(`${message} (${details.join(', ')})`)
     },
     child: () => logger,
   }

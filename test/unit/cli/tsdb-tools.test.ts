@@ -8,11 +8,8 @@ import { progressEvery } from '../../../src/cli/tool/progress.ts'
 import { analyzeTsdb } from '../../../src/cli/tool/tsdb/analyze.ts'
 import { readBenchSeries } from '../../../src/cli/tool/tsdb/bench.ts'
 import { textOf } from '../../../protocols/exposition/pieces.ts'
-import {
-  compatibleBlockMs,
-  createBlocksFromOpenMetrics,
-  readLabelFlag,
-} from '../../../src/cli/tool/tsdb/create-blocks.ts'
+import { createBlocksFromOpenMetrics, readLabelFlag } from '../../../src/cli/tool/tsdb/create-blocks.ts'
+import { compatibleBlockMs } from '../../../src/storage/offline/backfill/blocks.ts'
 import { createBlocksFromRules } from '../../../src/cli/tool/tsdb/create-rules.ts'
 import { dumpOpenMetrics, dumpTsdb, type DumpOptions } from '../../../src/cli/tool/tsdb/dump.ts'
 import { listBlocks } from '../../../src/cli/tool/tsdb/list.ts'
@@ -462,12 +459,11 @@ describe('tsdb list and analyze', () => {
     ])
   })
   it('write times and sizes as Go does', () => {
-    expect(bytesText(0, true)).toBe('0B')
-    expect(bytesText(532, true)).toBe('532B')
-    expect(bytesText(1024 * 1024 + 512, true)).toBe('1MiB512B')
-    expect(bytesText(1536, false)).toBe('1536')
-    expect(timeText(-1, true)).toBe('1969-12-31 23:59:59 +0000 UTC')
-    expect(timeText(1_709_164_800_999, true)).toBe('2024-02-29 00:00:00 +0000 UTC')
+    expect(bytesText(0)).toBe('0B')
+    expect(bytesText(532)).toBe('532B')
+    expect(bytesText(1024 * 1024 + 512)).toBe('1MiB512B')
+    expect(timeText(-1)).toBe('1969-12-31 23:59:59 +0000 UTC')
+    expect(timeText(1_709_164_800_999)).toBe('2024-02-29 00:00:00 +0000 UTC')
     expect(
       alignColumns([
         ['a', 'b'],

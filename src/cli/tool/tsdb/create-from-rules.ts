@@ -24,7 +24,6 @@ export type CreateFromRulesOptions = Readonly<{
   outputDir: string
   /** Milliseconds. */
   evalInterval: number
-  humanReadable: boolean
   quiet: boolean
   maxBlockMs: number
   asGiven?: boolean
@@ -51,11 +50,9 @@ export async function createFromRules(
       groups,
       {
         outputDirectory: options.outputDir,
-        humanReadable: options.humanReadable,
         quiet: options.quiet,
         maxBlockMs: options.maxBlockMs,
         asGiven: options.asGiven === true,
-        labels: [],
         startMs,
         endMs,
         evalIntervalMs: options.evalInterval,

@@ -8,24 +8,25 @@ export type ListOptions = Readonly<{ humanReadable: boolean }>
 
 /** Throws PromhiveError with the message that promtool prints. */
 export function listBlocks(disk: Disk, path: string, options: ListOptions, print: (line: string) => void): void {
-  printBlocks(openAllBlocks(disk, path), true, options.humanReadable, print)
+  printBlocks(openAllBlocks(disk, path), { withHeader: true, humanReadable: options.humanReadable }, print)
 }
 
 export function printBlocks(
   blocks: readonly BlockReader[],
-  withHeader: boolean,
-  humanReadable: boolean,
+  { withHeader, humanReadable }: ListOptions & Readonly<{ withHeader: boolean }>,
   print: (line: string) => void,
 ): void {
+  const time = humanReadable ? timeText : String
+  const size = humanReadable ? bytesText : String
   const rows = blocks.map(({ meta, sizeBytes }) => [
     meta.ulid,
-    timeText(meta.minTime, humanReadable),
-    timeText(meta.maxTime, humanReadable),
+    time(meta.minTime),
+    time(meta.maxTime),
     durationText(meta.maxTime - meta.minTime),
     String(meta.stats.numSamples),
     String(meta.stats.numChunks),
     String(meta.stats.numSeries),
-    bytesText(sizeBytes, humanReadable),
+    size(sizeBytes),
   ])
   for (const line of alignColumns(withHeader ? [header, ...rows] : rows)) print(line)
 }

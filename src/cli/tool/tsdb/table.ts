@@ -18,9 +18,8 @@ export function durationText(ms: number): string {
   return printDuration(BigInt(Math.round(ms)) * 1_000_000n)
 }
 
-/** `2023-11-14 22:13:20 +0000 UTC`, or the number itself. */
-export function timeText(ms: number, humanReadable: boolean): string {
-  if (!humanReadable) return String(ms)
+/** `2023-11-14 22:13:20 +0000 UTC`. */
+export function timeText(ms: number): string {
   const days = Math.floor(ms / 86_400_000)
   const seconds = Math.floor(ms / 1000) - days * 86_400
   const { year, month, day } = calendarDay(days)
@@ -29,9 +28,8 @@ export function timeText(ms: number, humanReadable: boolean): string {
   return `${date} ${two(Math.floor(seconds / 3600))}:${two(Math.floor(seconds / 60) % 60)}:${two(seconds % 60)} +0000 UTC`
 }
 
-/** `1KiB512B`, or the number itself. */
-export function bytesText(bytes: number, humanReadable: boolean): string {
-  if (!humanReadable) return String(bytes)
+/** `1KiB512B`. */
+export function bytesText(bytes: number): string {
   if (bytes === 0) return '0B'
   const units = ['EiB', 'PiB', 'TiB', 'GiB', 'MiB', 'KiB', 'B']
   let out = ''

@@ -1,8 +1,8 @@
 // Recognizes the samples of a block in another directory. Merges and conversions rename blocks, but keep their sources.
 import { ifUsable } from '../../../core/base/file-errors.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
-import { visitBlocks } from '../../../storage/tsdb/block/directory.ts'
-import { readMeta, type BlockMeta } from '../../../storage/tsdb/block/meta.ts'
+import { visitBlocks } from '../../tsdb/block/directory.ts'
+import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
 
 export const sourcesOf = ({ ulid, compaction: { sources } }: BlockMeta): readonly string[] =>
   sources.length === 0 ? [ulid] : sources

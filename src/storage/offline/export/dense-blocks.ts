@@ -1,14 +1,13 @@
 // The part of `tsdb export` that puts plain copies of dense blocks (plain-copies.ts) into the target.
 import { messageOf } from '../../../core/base/errors.ts'
-import type { Room } from '../../../core/ports/disk-reserve.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
-import { damagedFileOf } from '../../../storage/tsdb/block/corrupt.ts'
-import { deleteBlock, openBlocks, setAsideBlock } from '../../../storage/tsdb/block/directory.ts'
-import { hintsWithKey } from '../../../storage/tsdb/block/key.ts'
-import { readMeta, writeMeta, type BlockMeta } from '../../../storage/tsdb/block/meta.ts'
-import { PageCache } from '../../../storage/tsdb/block/pages.ts'
-import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
-import { isIntactBlock } from '../../../storage/tsdb/block/verify.ts'
+import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
+import { deleteBlock, openBlocks, setAsideBlock } from '../../tsdb/block/directory.ts'
+import { hintsWithKey } from '../../tsdb/block/key.ts'
+import { readMeta, writeMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { isIntactBlock } from '../../tsdb/block/verify.ts'
 import { renamedMeta } from './exported-meta.ts'
 import { preparePlainCopy } from './plain-copies.ts'
 
@@ -18,7 +17,6 @@ export type Export = Readonly<{
   target: string
   nowMs: number
   warn: (message: string) => void
-  room: Room
 }>
 
 /** Within one directory, the copy replaces the block. A damaged block is then kept as `damaged-‹ULID›`. */

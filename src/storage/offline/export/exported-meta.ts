@@ -2,9 +2,9 @@
 // time windows, so different blocks may share a name. Prometheus takes names as unique, and deletes each block that
 // another one lists as a parent. So an exported block gets a name from its contents, and no parents.
 import type { Disk } from '../../../core/ports/disk.ts'
-import { isDense, type BlockMeta } from '../../../storage/tsdb/block/meta.ts'
-import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
-import { derivedUlid } from '../../../storage/tsdb/block/ulid.ts'
+import { isDense, type BlockMeta } from '../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { derivedUlid } from '../../tsdb/block/ulid.ts'
 
 /**
  * The fingerprint reads this much from the end of a file. That includes a checksum: of all label values in an index, or

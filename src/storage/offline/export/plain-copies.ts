@@ -5,11 +5,11 @@
 // Years of samples take hours. No server reads that folder, so `export --prepare` can fill it while they still run.
 import { finishSteps } from '../../../core/base/steps.ts'
 import { makeDurableDirectory, type Disk } from '../../../core/ports/disk.ts'
-import { segmentBytesDefault } from '../../../storage/tsdb/block/chunk-segments.ts'
-import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
-import { isIntactBlock } from '../../../storage/tsdb/block/verify.ts'
-import { mergedSeries } from '../../../storage/tsdb/compact/merge.ts'
-import { writeReplacement } from '../../../storage/tsdb/compact/replacement.ts'
+import { segmentBytesDefault } from '../../tsdb/block/chunk-segments.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { isIntactBlock } from '../../tsdb/block/verify.ts'
+import { mergedSeries } from '../../tsdb/compact/merge.ts'
+import { writeReplacement } from '../../tsdb/compact/replacement.ts'
 import { plainName } from './exported-meta.ts'
 
 export const preparedDirectory = (target: string): string => `${target}/promhive-export`

@@ -2,10 +2,10 @@
 import { ifUsable } from '../../../core/base/file-errors.ts'
 import { finishSteps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
-import { isDense, type BlockMeta } from '../../../storage/tsdb/block/meta.ts'
-import type { BlockReader } from '../../../storage/tsdb/block/reader.ts'
-import { isIntactBlock } from '../../../storage/tsdb/block/verify.ts'
-import { plainBytes } from '../../../storage/tsdb/compact/plain-size.ts'
+import { isDense, type BlockMeta } from '../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { isIntactBlock } from '../../tsdb/block/verify.ts'
+import { plainBytes } from '../../tsdb/compact/plain-size.ts'
 import { hasSourcesOf, readableMetas, sharedSources, sourcesOf } from './block-sources.ts'
 import { exportedName } from './exported-meta.ts'
 import { preparedDirectory } from './plain-copies.ts'
@@ -52,8 +52,8 @@ function originalsOf({ meta, tombstones }: BlockReader, present: readonly BlockM
   return isDense(meta) || (surplus === 0 && tombstones.count === 0) ? originals : null
 }
 
-/** The space that the blocks need in another directory. @param canLink whether plain ones become hard links. */
-export function bytesToCopy(plan: readonly PlannedBlock[], canLink: boolean): number {
+/** The space that the blocks need in another directory. With `canLink`, plain ones become hard links. */
+export function bytesToCopy(plan: readonly PlannedBlock[], { canLink }: Readonly<{ canLink: boolean }>): number {
   const written = plan.filter(({ block, isPrepared }) => (isDense(block.meta) ? !isPrepared : !canLink))
   return written.reduce((sum, { bytes }) => sum + bytes, 0)
 }

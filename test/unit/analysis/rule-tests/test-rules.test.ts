@@ -262,7 +262,7 @@ it('a difference shows what is missing in red and what is too much in green, eac
 
 it('JUnit escapes what XML cannot hold', () => {
   const suite = junitSuite('a<b>&"\u0001')
-  junitCase(suite, 'n', false).error = "it's\nbad"
+  junitCase(suite, 'n').error = "it's\nbad"
   expect(printJunit([suite])).toBe(
     '<testsuites><testsuite name="a&lt;b&gt;&amp;&#34;\ufffd" tests="0" failures="0" errors="0" skipped="0" timestamp=""><testcase name="n"><error>it&#39;s&#xA;bad</error></testcase></testsuite></testsuites>',
   )

@@ -3,11 +3,15 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { chartValues, convertValues } from '../../../../src/cli/tool/chart-values.ts'
+import { chartValues } from '../../../../src/cli/tool/chart-values.ts'
+import { convertValues } from '../../../../src/config/chart/convert.ts'
+import { actedOnFlags } from '../../../../src/server/prometheus/settings.ts'
 import { counterparts } from '../../../../src/config/chart/stack-values.ts'
 import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
 import { parseConfig } from '../../../../src/config/prometheus-config.ts'
 import { helmMissing, named, render } from '../../../support/kubernetes/helm.ts'
+
+const convertStack = (stack) => convertValues(stack, actedOnFlags)
 
 const claim = {
   volumeClaimTemplate: { spec: { storageClassName: 'ssd', resources: { requests: { storage: '50Gi' } } } },
@@ -22,7 +26,7 @@ it.each([
   [{ alertmanager: { alertmanagerSpec: { secrets: ['slack'] } } }, { alertmanager: { extraSecretMounts: [{ name: 'secret-slack', secretName: 'slack', mountPath: '/etc/alertmanager/secrets/slack', readOnly: true }] } }],
   [{ defaultRules: { rules: { kubernetesStorage: false, node: true }, disabled: { KubeAPIDown: true } } }, { defaultRules: { disabled: { 'kubernetes-storage': true, KubeAPIDown: true } } }],
   [{ kubelet: { enabled: false }, nodeExporter: { enabled: false } }, { scrapeConfigs: { 'kubernetes-nodes': null, 'kubernetes-nodes-cadvisor': null }, 'prometheus-node-exporter': { enabled: false } }],
-])('%j', (stack, values) => expect(convertValues(stack)).toEqual({ values, lost: [] })) // prettier-ignore
+])('%j', (stack, values) => expect(convertStack(stack)).toEqual({ values, lost: [] })) // prettier-ignore
 
 it('tells once what has no counterpart, and why; what is not set is no loss', () => {
   const stack = {
@@ -33,7 +37,7 @@ it('tells once what has no counterpart, and why; what is not set is no loss', ()
       prometheusSpec: { paused: false, configMaps: [] },
     },
   }
-  const { values, lost } = convertValues(stack)
+  const { values, lost } = convertStack(stack)
   expect(values).toEqual({ grafana: { dashboards: { label: 'd' } } })
   expect(lost.map(({ path }) => path)).toEqual(['prometheusOperator', 'grafana', 'prometheus.verticalPodAutoscaler'])
   expect(lost[0].why).toBe('there is no operator')
@@ -88,7 +92,7 @@ it.each([
   ['- a', /^stack.yaml:1: values must be a map/],
 ])('names the place of a mistake: %j', (text, message) => expect(() => convert(text)).toThrow(message))
 
-const ofSpec = (prometheusSpec: object) => convertValues({ prometheus: { prometheusSpec } })
+const ofSpec = (prometheusSpec: object) => convertStack({ prometheus: { prometheusSpec } })
 
 it.each([
   [{ additionalArgs: [{ name: 'web.enable-admin-api', value: '' }, { name: 'storage.tsdb.no-lockfile', value: 'false' }] }, { server: { extraArgs: { 'web.enable-admin-api': true, 'storage.tsdb.no-lockfile': false } } }],
@@ -112,7 +116,7 @@ it('takes rules from a list, too', () => {
     { name: 'a', additionalLabels: { b: 'c' }, groups: [{ name: 'g', partial_response_strategy: 'warn' }] },
   ]
   for (const key of ['additionalPrometheusRules', 'additionalPrometheusRulesMap'])
-    expect(convertValues({ [key]: rules }).values).toEqual({ ruleFiles: { '0-a': { groups: [{ name: 'g' }] } } })
+    expect(convertStack({ [key]: rules }).values).toEqual({ ruleFiles: { '0-a': { groups: [{ name: 'g' }] } } })
 })
 
 it("an Alertmanager configuration has the stack's defaults, and none of ours", () => {
@@ -130,7 +134,7 @@ it("an Alertmanager configuration has the stack's defaults, and none of ours", (
   const stringConfig =
     'route: {receiver: a}\nreceivers: [{name: a, slack_configs: [{text: \'{{ "{{" }} .Status }}\'}]}]'
   expect(
-    convertValues({ alertmanager: { tplConfig: true, stringConfig, config: { route: { receiver: 'b' } } } }).values
+    convertStack({ alertmanager: { tplConfig: true, stringConfig, config: { route: { receiver: 'b' } } } }).values
       .alertmanager.config,
   ).toEqual({
     route: { receiver: 'a', group_by: [], routes: [] },
@@ -171,6 +175,6 @@ alertmanager:
 })
 
 it('reports the paths of an ingress that it leaves out', () => {
-  const { lost } = convertValues({ prometheus: { ingress: { paths: ['/a', '/b'] } } })
+  const { lost } = convertStack({ prometheus: { ingress: { paths: ['/a', '/b'] } } })
   expect(lost).toEqual([{ path: 'prometheus.ingress.paths', why: 'the ingress has one path, so it lacks /b' }])
 })

@@ -1,0 +1,77 @@
+// Converts values of the chart kube-prometheus-stack to those of Promhive's chart, and lists what has no counterpart.
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { isMap, type Values } from './helm-values.ts'
+import type { ActedOnFlags } from './stack-flags.ts'
+import { counterparts, leftOut } from './stack-values.ts'
+
+type Reason = Readonly<{ path: string; why: string }>
+
+export function convertValues(
+  file: Values,
+  actedOnFlags: ActedOnFlags,
+): Readonly<{ values: Values; lost: readonly Reason[] }> {
+  // A chart that has the stack as a dependency has its values under its name
+  const { 'kube-prometheus-stack': ofDependency, ...others } = file
+  const stack = isMap(ofDependency) ? { ...others, ...ofDependency } : file
+  const values: Values = {}
+  const lost: Reason[] = []
+  const report = (path: string, why: string): void => {
+    if (!lost.some((one) => one.path === path && one.why === why)) lost.push({ path, why })
+  }
+  /** @param reason why all keys below an outer key have no counterpart, except for those that are listed. */
+  const visit = (path: string, value: unknown, siblings: Values, reason: Reason | null): void => {
+    const counterpart = Object.hasOwn(counterparts, path) ? counterparts[path]! : null
+    // `emptyDir: {}` means that there is no volume, and an empty list in a configuration replaces the default
+    const mayBeEmpty = isMap(value) && (path.endsWith('.emptyDir') || path === 'alertmanager.config')
+    if (counterpart !== null && isEmpty(value) && !mayBeEmpty) return
+    // For the stack's templates, any text switches a part on
+    if (typeof counterpart === 'string')
+      return put(values, counterpart, /\.(?:enabled|create)$/.test(path) ? Boolean(value) : value)
+    if (counterpart !== null) {
+      try {
+        const context = { siblings, actedOnFlags, leaveOut: (why: string) => report(path, why) }
+        for (const [to, now] of counterpart(value as never, context)) put(values, to, now)
+      } catch (thrown) {
+        if (!(thrown instanceof TypeError || thrown instanceof PromhiveError)) throw thrown
+        report(
+          path,
+          thrown instanceof TypeError ? 'its value has another type than the stack expects' : messageOf(thrown),
+        )
+      }
+      return
+    }
+    const own = Object.hasOwn(leftOut, path) ? { path, why: leftOut[path]! } : reason
+    if (isMap(value) && named.some((one) => path === '' || one.startsWith(`${path}.`))) {
+      for (const [key, inner] of Object.entries(value)) visit(path === '' ? key : `${path}.${key}`, inner, value, own)
+    } else if (!isEmptyOrOff(value)) report(own?.path ?? path, own?.why ?? 'has no counterpart')
+  }
+  visit('', stack, {}, null)
+  return { values, lost }
+}
+
+/**
+ * Sets a value. The path is a list if a key has a dot in it. If several values have the same path, lists and maps are
+ * joined.
+ */
+function put(values: Values, to: string | readonly string[], value: unknown): void {
+  const path = typeof to === 'string' ? to.split('.') : to
+  let place = values
+  for (const key of path.slice(0, -1)) place = (place[key] ??= {}) as Values
+  const last = path.at(-1)!
+  const before = place[last]
+  if (Array.isArray(before) && Array.isArray(value))
+    place[last] = [...new Set<unknown>([...(before as unknown[]), ...(value as unknown[])])]
+  else place[last] = isMap(before) && isMap(value) ? { ...before, ...value } : value
+}
+
+const named = [...Object.keys(counterparts), ...Object.keys(leftOut)]
+
+/** Whether a value is one that the chart uses for "not set". */
+const isEmpty = (value: unknown): boolean =>
+  value === null || value === '' || (typeof value === 'object' && Object.values(value).every(isEmpty))
+
+const isEmptyOrOff = (value: unknown): boolean =>
+  value === null ||
+  value === '' ||
+  value === false ||
+  (typeof value === 'object' && Object.values(value).every(isEmptyOrOff))

@@ -1,0 +1,55 @@
+// Finds damaged, half uploaded and overlapping blocks in a bucket.
+import { Cancel } from '../../../core/base/cancel.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
+import { RemoteBlock } from '../blocks/reader.ts'
+import type { Catalog } from '../catalog.ts'
+import type { Bucket } from '../clients/bucket.ts'
+import type { BucketPorts } from '../clients/requests.ts'
+import { FetchedFiles } from '../fetched-files.ts'
+import { Fetcher } from '../fetcher.ts'
+import { overlaps } from '../overview.ts'
+
+/** Reads the index of each block and, with `withChunks`, its chunks. Returns a sentence for each problem. */
+export async function findProblems(
+  bucket: Bucket,
+  { blocks, partial, problems }: Catalog,
+  { withChunks, disk, temporary }: Readonly<{ withChunks: boolean; disk: BucketPorts['disk']; temporary: string }>,
+): Promise<string[]> {
+  const found = [
+    ...problems,
+    ...partial.map((ulid) => `${ulid} is half uploaded: it has no meta.json`),
+    ...overlaps(blocks),
+  ]
+
+  const files = new FetchedFiles(disk, temporary, Infinity)
+  const fetcher = new Fetcher(bucket, files)
+  const signal = new Cancel()
+  try {
+    for (const block of blocks) {
+      let series = 0
+      try {
+        const open = await RemoteBlock.open(block, fetcher, new PageCache(8 << 20), signal)
+        await open.read(
+          [],
+          { startMs: block.minTime, endMs: block.maxTime - 1 },
+          withChunks,
+          signal,
+          () => void series++,
+        )
+        open.close()
+        if (series < block.series)
+          found.push(
+            `${block.ulid}: its index has ${series} series with samples in its time, and its meta.json says ${block.series}`,
+          )
+      } catch (thrown) {
+        found.push(`${block.ulid}: ${messageOf(thrown)}`)
+      }
+      files.forget(() => true)
+    }
+  } finally {
+    files.close()
+    disk.remove(temporary)
+  }
+  return found
+}
