@@ -1,33 +1,14 @@
-// `push metrics`: sends text expositions as remote write requests. Source: prometheus cmd/promtool/metrics.go,
-// util/fmtutil.
+// `push metrics`: sends text expositions as remote write requests. Source: prometheus cmd/promtool/metrics.go.
 import snappy from 'snappyjs'
-import { appendAll } from '../../core/base/append-all.ts'
+import { seriesOf } from '../../../protocols/remote/from-exposition.ts'
+import { encodeWriteV1, encodeWriteV2 } from '../../../protocols/remote/write-encode.ts'
+import { doubledWaitMs } from '../../core/base/back-off.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { decodeJsonText } from '../../core/base/text-file.ts'
-import {
-  compareText,
-  labelsFrom,
-  labelsKey,
-  labelPairs,
-  labelValue,
-  metricName,
-  withoutLabels,
-  type Labels,
-} from '../../core/model/labels.ts'
-import type { MetricType } from '../../core/model/metadata.ts'
-import { formatFloatG, parseGoFloat } from '../../core/model/number-text.ts'
-import type { Http, HttpResponse, HttpClient } from '../../core/ports/http.ts'
-import { plainReading, readTextEntries } from '../../../protocols/exposition/entries.ts'
-import {
-  encodeWriteV1,
-  encodeWriteV2,
-  type SentMetadata,
-  type SentSeries,
-} from '../../../protocols/remote/write-encode.ts'
+import type { Http, HttpClient, HttpResponse } from '../../core/ports/http.ts'
 import { statusText } from '../../ingest/scrape/status-text.ts'
 import { serverOf } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
-import { doubledWaitMs } from '../../core/base/back-off.ts'
 
 export type PushOptions = Readonly<{
   url: string
@@ -163,107 +144,4 @@ function check({ headers }: HttpResponse, version: string): void {
   throw new Error(
     'sent v2 request; got 2xx, but the answer does not confirm that anything was written; assuming failure e.g. the target only supports prometheus.WriteRequest',
   )
-}
-
-/** A line of the exposition. `bound` is the value of `le` or `quantile`. */
-type Line = Readonly<{ value: number; timeMs: number | null; bound?: string }>
-
-/** A series, or all series of a histogram or summary. Each may have lines for several times. */
-type Metric = {
-  readonly labels: Labels
-  /** The last timestamp in a histogram or summary, which also applies to its lines without one. */
-  timeMs: number | null
-  /** Plain samples, buckets or quantiles. */
-  readonly values: Line[]
-  readonly sums: Line[]
-  readonly counts: Line[]
-}
-type Family = { readonly name: string; readonly type: MetricType; readonly metrics: Map<string, Metric> }
-
-const partLabels: Partial<Record<MetricType, string>> = { histogram: 'le', summary: 'quantile' }
-
-/**
- * Series sorted by family. Each metric has its buckets or quantiles first, then sum and count, as in client libraries.
- */
-export function seriesOf(
-  body: Uint8Array,
-  extra: Readonly<Record<string, string>>,
-  nowMs: number,
-): Readonly<{ series: readonly SentSeries[]; metadata: readonly SentMetadata[] }> {
-  const types = new Map<string, MetricType>()
-  const helps = new Map<string, string>()
-  const families = new Map<string, Family>()
-  for (const entry of readTextEntries(body, 'text', plainReading)) {
-    if (entry.kind === 'type') types.set(entry.family, entry.type)
-    else if (entry.kind === 'help') helps.set(entry.family, entry.help)
-    else if (entry.kind === 'sample') add(families, types, entry.labels, entry.value, entry.timeMs)
-  }
-  const series: SentSeries[] = []
-  const metadata: SentMetadata[] = []
-  for (const family of [...families.values()].sort((a, b) => compareText(a.name, b.name))) {
-    metadata.push({ family: family.name, type: family.type, help: helps.get(family.name) ?? '' })
-    for (const metric of family.metrics.values())
-      appendAll(series, samplesOf(family, metric, extra, metric.timeMs ?? nowMs))
-  }
-  return { series, metadata }
-}
-
-/**
- * Oldest first, because receivers reject samples that are out of order. A missing sum, count or last bucket is added.
- */
-function samplesOf(
-  { name: family, type }: Family,
-  metric: Metric,
-  extra: PushOptions['labels'],
-  defaultMs: number,
-): SentSeries[] {
-  const base = new Map(Object.entries(extra))
-  for (const [name, value] of labelPairs(metric.labels)) base.set(name === 'job' ? 'exported_job' : name, value)
-  const partLabel = partLabels[type]
-  const samples: SentSeries[] = []
-  const push = (suffix: string, { value, timeMs, bound }: Line): void => {
-    const labels = new Map(base).set('__name__', family + suffix)
-    if (bound !== undefined) labels.set(partLabel!, bound)
-    samples.push({ labels: labelsFrom(labels), family, value, timeMs: timeMs ?? defaultMs })
-  }
-  for (const line of metric.values) push(type === 'histogram' ? '_bucket' : '', line)
-  if (partLabel !== undefined) {
-    const orZero = (lines: Line[]): Line[] => (lines.length > 0 ? lines : [{ value: 0, timeMs: null }])
-    if (type === 'histogram' && !metric.values.some(({ bound }) => bound === '+Inf'))
-      for (const line of orZero(metric.counts)) push('_bucket', { ...line, bound: '+Inf' })
-    for (const line of orZero(metric.sums)) push('_sum', line)
-    for (const line of orZero(metric.counts)) push('_count', line)
-  }
-  return samples.sort((a, b) => a.timeMs - b.timeMs)
-}
-
-function add(
-  families: Map<string, Family>,
-  types: ReadonlyMap<string, MetricType>,
-  labels: Labels,
-  value: number,
-  timeMs: number | null,
-): void {
-  const name = metricName(labels)
-  const [, stem, suffix] = /^(.+)_(bucket|sum|count)$/.exec(name) ?? []
-  const stemType = stem === undefined ? undefined : types.get(stem)
-  const isPart = stemType === 'histogram' || (stemType === 'summary' && suffix !== 'bucket')
-  const familyName = isPart ? stem! : name
-  const type = types.get(familyName) ?? 'unknown'
-  let family = families.get(familyName)
-  if (family === undefined) families.set(familyName, (family = { name: familyName, type, metrics: new Map() }))
-  const partLabel = partLabels[type]
-  const own = withoutLabels(labels, new Set(['__name__', ...(partLabel === undefined ? [] : [partLabel])]))
-  const key = labelsKey(own)
-  let metric = family.metrics.get(key)
-  if (metric === undefined)
-    family.metrics.set(key, (metric = { labels: own, timeMs: null, values: [], sums: [], counts: [] }))
-  if (partLabel !== undefined) metric.timeMs = timeMs ?? metric.timeMs
-  if (isPart && suffix === 'sum') metric.sums.push({ value, timeMs })
-  else if (isPart && suffix === 'count') metric.counts.push({ value, timeMs })
-  else if (partLabel !== undefined) {
-    const text = labelValue(labels, partLabel)
-    const bound = parseGoFloat(text)
-    metric.values.push({ value, timeMs, bound: bound === null ? text : formatFloatG(bound) })
-  } else metric.values.push({ value, timeMs })
 }
