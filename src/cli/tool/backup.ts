@@ -33,7 +33,7 @@ export async function backUp(destination: string, deps: BackupDependencies): Pro
   } catch (thrown) {
     if (damagedFileOf(thrown) === null) throw thrown
     // The node did not know that its block is damaged. Servers before 0.3.0 cannot repair it.
-    await verify(deps.client, false).catch(() => Promise.reject(thrown as Error))
+    await verify(deps.client).catch(() => Promise.reject(thrown as Error))
     return backUpOnce(destination, deps)
   }
 }

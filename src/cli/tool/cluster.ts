@@ -296,7 +296,7 @@ class Hive {
 
   /** Fails unless all nodes are intact in the end. */
   async verify(acceptsLosses: boolean): Promise<ExitCode> {
-    const nodes = await verify(this.#client, acceptsLosses)
+    const nodes = await verify(this.#client, { acceptsLosses })
     for (const line of printVerification(nodes)) this.#io.print(line)
     return nodes.every(({ error, losses }) => error === '' && losses.length === 0)
       ? exitCodes.success

@@ -6,7 +6,7 @@ import { sleep } from './tool-io.ts'
 const path = '/api/promhive/verification'
 const pollMs = 500
 
-export async function verify(client: ApiClient, acceptsLosses: boolean): Promise<Verification> {
+export async function verify(client: ApiClient, { acceptsLosses = false } = {}): Promise<Verification> {
   let nodes = (await client.request('POST', path, acceptsLosses ? [['accept_losses', 'true']] : []))
     .data as Verification
   while (nodes.some(({ isRunning }) => isRunning)) {
