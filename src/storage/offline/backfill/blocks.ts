@@ -1,7 +1,7 @@
 // Writes samples of the past as blocks, in Prometheus' format. Source: prometheus cmd/promtool/backfill.go.
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { compareLabels, type Labels } from '../../../core/model/labels.ts'
-import { SampleColumns } from '../../../core/model/samples.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { newCompaction, type BlockMeta } from '../../tsdb/block/meta.ts'
 import { BlockWriter } from '../../tsdb/block/writer.ts'
