@@ -1,7 +1,6 @@
-// Chooses the host of an S3 bucket. As in Thanos, a public endpoint of AWS is replaced by that of the bucket's region:
-// the others may not know a new bucket for a day, and only the dual-stack ones have IPv6.
-//
-// A firewall or private DNS may serve only the configured host. So the two hosts alternate until one has responded.
+// Chooses the host of an S3 bucket. Thanos replaces a public endpoint of AWS by the dual-stack one of the bucket's
+// region, which a machine with only IPv6 needs. But a firewall, private DNS or the bucket's policy may allow only the
+// configured host. So that one is tried first, and the two alternate until one has responded.
 import { awsDomain } from '../../../core/base/aws/domain.ts'
 import type { S3Options } from '../../../config/objstore/s3.ts'
 
@@ -22,7 +21,7 @@ export class S3Endpoint {
 
   constructor(options: Pick<S3Options, 'url' | 'dualStack'>, region: string) {
     this.#options = options
-    this.#candidates = isRegionName(region) ? [this.#urlIn(region), options.url] : [options.url]
+    this.#candidates = isRegionName(region) ? [options.url, this.#urlIn(region)] : [options.url]
   }
 
   /** The URL of the bucket, with a trailing slash. */
@@ -34,9 +33,13 @@ export class S3Endpoint {
     this.#candidates = [this.#urlIn(region)]
   }
 
-  noteResponse(requestUrl: string): void {
+  noteResponse(requestUrl: string, status: number): void {
     const responding = this.#candidates.find((url) => requestUrl.startsWith(url))
-    if (responding !== undefined) this.#candidates = [responding]
+    if (responding === undefined) return
+
+    // The bucket's policy may demand the private route that only the configured host takes
+    if (status === 403 && responding !== this.#options.url) this.noteUnreachable(requestUrl)
+    else this.#candidates = [responding]
   }
 
   noteUnreachable(requestUrl: string): void {

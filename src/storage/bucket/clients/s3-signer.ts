@@ -67,7 +67,7 @@ export class S3Signer {
   async #sendToEndpoint(request: HttpRequest): Promise<HttpResponse> {
     try {
       const response = await this.#client.request(request)
-      this.endpoint.noteResponse(request.url)
+      this.endpoint.noteResponse(request.url, response.status)
       return response
     } catch (thrown) {
       if (request.signal?.aborted !== true) this.endpoint.noteUnreachable(request.url)

@@ -103,10 +103,10 @@ it('falls back to the default region if AWS_REGION is that of another service', 
 })
 
 it.each([
-  ['s3', '', ['s3.dualstack.us-east-1', 's3.dualstack.af-south-1']],
-  ['s3', 'region: af-south-1', ['s3.dualstack.af-south-1']],
-  ['s3', 'disable_dualstack: true, region: af-south-1', ['s3.af-south-1']],
-  ['s3.af-south-1', '', ['s3.dualstack.af-south-1']],
+  ['s3', '', ['s3', 's3.dualstack.af-south-1']],
+  ['s3', 'region: af-south-1', ['s3', 's3.dualstack.af-south-1']],
+  ['s3', 'disable_dualstack: true, region: af-south-1', ['s3', 's3.af-south-1']],
+  ['s3.af-south-1', '', ['s3.af-south-1']],
   ['s3-fips.us-east-1', '', ['s3-fips.us-east-1']],
   ['s3-fips-us-gov-west-1', '', ['s3-fips-us-gov-west-1']],
 ])('reaches a bucket at the endpoint %s of AWS with { %s } by %j', async (endpoint, settings, names) => {
@@ -123,17 +123,29 @@ it.each([
   expect(configured.address).toBe(`s3://blocks at blocks.${endpoint}.amazonaws.com`)
 })
 
-it("stays with the configured endpoint of AWS if the region's host cannot be reached", async () => {
+const [configuredHost, dualStackHost] = ['s3', 's3.dualstack'].map((name) => `blocks.${name}.eu-west-1.amazonaws.com`)
+
+/** A bucket of AWS that has both hosts. */
+function regional(intercept) {
   const yaml = s3().replace('endpoint: s3', 'endpoint: s3.eu-west-1.amazonaws.com')
-  const [regional, configured] = ['blocks.s3.dualstack.eu-west-1.amazonaws.com', 'blocks.s3.eu-west-1.amazonaws.com']
-  const intercept = ({ url }, count) => (url.host === regional || count === 3 ? reset() : null)
-  const { put, requests } = world(yaml, intercept, {
-    hosts: [regional, configured],
-    host: s3Host('blocks', 'key', true),
-  })
+  return world(yaml, intercept, { hosts: [configuredHost, dualStackHost], host: s3Host('blocks', 'key', true) })
+}
+
+it('stays with the dual-stack host of AWS if the configured one cannot be reached', async () => {
+  const { put, requests } = regional(({ url }, count) => (url.host === configuredHost || count === 3 ? reset() : null))
   await put('a')
   await put('b')
-  expect(requests.map(({ url }) => url.host)).toEqual([regional, configured, configured, configured])
+  expect(requests.map(({ url }) => url.host)).toEqual([configuredHost, dualStackHost, dualStackHost, dualStackHost])
+})
+
+it("returns to the configured host of AWS if the bucket's policy refuses the dual-stack one", async () => {
+  const { put, requests } = regional(({ url }, count) => {
+    if (count === 1) reset()
+    return url.host === dualStackHost ? error(403, 'AccessDenied') : null
+  })
+  await expect(put('a')).rejects.toThrow('AccessDenied')
+  await put('a')
+  expect(requests.map(({ url }) => url.host)).toEqual([configuredHost, dualStackHost, configuredHost])
 })
 
 /** A bucket whose endpoint redirects all requests. */
