@@ -156,11 +156,13 @@ it.each([
 it.each([
   { disk: 'has room', freeBytes: Infinity, isDropped: false },
   { disk: 'is nearly full', freeBytes: 10e6, isDropped: true },
+  { disk: 'reports no sizes', freeBytes: null, isDropped: true },
 ])(
   'if no block fits anyway, and the disk $disk, a backlog is dropped: $isDropped',
   async ({ freeBytes, isDropped }) => {
     const life = await started(endpoint, { retentionBytes: 1000 })
-    life.world.disk.setFree(freeBytes)
+    if (freeBytes === null) vi.spyOn(life.world.disk, 'space').mockReturnValue(null)
+    else life.world.disk.setFree(freeBytes)
     life.answer = () => ({ status: 503 })
     await run(life, 9)
     await recover(life)

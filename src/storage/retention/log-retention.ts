@@ -190,7 +190,8 @@ export class LogRetention {
   #backlogRoom({ limitBytes, headBytes, keptBlockBytes }: LogRoom, protectedBytes: number): number {
     const { log, disk, options } = this.#deps
     const blockBytes = keptBlockBytes(protectedBytes)
-    if (blockBytes > 0) return limitBytes - headBytes - blockBytes
+    // On a file system without sizes, only the limit keeps the disk from filling
+    if (blockBytes > 0 || disk.space(options.dataDirectory) === null) return limitBytes - headBytes - blockBytes
 
     // No block can be kept, but the size limit must still keep the disk from filling
     return Math.max(limitBytes - headBytes, log.bytes + spareBytes(disk, options.dataDirectory))
