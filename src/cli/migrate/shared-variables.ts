@@ -17,8 +17,10 @@ const readers: readonly Readonly<{ variable: RegExp; key: RegExp }>[] = [
   },
   {
     variable: /^(https?|no)_proxy$/i,
-    key: /\b(azuread|google_iam|kubeconfig_file|remote_write(?=[^]*\bsigv4)|tracing|(azure|gce|ovhcloud)_sd_configs)\b/,
+    key: /\b(azuread|google_iam|kubeconfig_file|remote_write(?=[^]*\bsigv4)|(azure|gce|ovhcloud)_sd_configs)\b/,
   },
+  // Jobs, hosts and namespaces often have this name too
+  { variable: /^(https?|no)_proxy$/i, key: /(?<![\w./-])(tracing)["']? *:[\s{]/ },
 ]
 
 /** Returns a line of the plan for each service whose variables are new to the other one. */

@@ -7,11 +7,14 @@ type Unit = Pick<RunningService, 'unit' | 'properties' | 'directives'>
 
 export const dependencyDirectives = ['After', 'OnFailure', 'Requires', 'RequiresMountsFor', 'Wants']
 
-/**
- * Promhive's unit restarts for ever. But systemd before 254 runs OnFailure= only when it has stopped trying, which
- * it does after five starts within this interval.
- */
-const startLimit = 'StartLimitIntervalSec=60'
+/** Promhive's unit restarts for ever. But systemd before 254 runs OnFailure= only when it has stopped trying. */
+const startLimit = [
+  '# After five starts within this time, systemd stops restarting Promhive',
+  'StartLimitIntervalSec=60',
+]
+
+/** The units of the time spans that `systemctl show` prints. */
+const msByUnit: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1e3, min: 60e3, h: 3_600e3, d: 86_400e3 }
 
 /** Lines for the section [Unit]. */
 export function inheritedDependencies(units: readonly Unit[]): string[] {
@@ -28,14 +31,33 @@ export function inheritedDependencies(units: readonly Unit[]): string[] {
 
   const lineOf = (name: string, targets: readonly string[]): string[] =>
     targets.length === 0 ? [] : [`${name}=${targets.join(' ')}`]
-  const onFailure = lineOf('OnFailure', targetsOf('OnFailure'))
+  // A service that has always recovered by itself, as from a full disk, must still do so
+  const needsStartLimit = units.some((unit) => dependenciesOf(unit, 'OnFailure').length > 0 && !restartsForEver(unit))
   return [
     ...lineOf('Requires', shared),
     ...lineOf('Wants', [...new Set([...targetsOf('Wants'), ...own])]),
     ...lineOf('After', targetsOf('After')),
     ...units.flatMap((unit) => valuesOf(unit, 'RequiresMountsFor')).map((paths) => `RequiresMountsFor=${paths}`),
-    ...(onFailure.length === 0 ? [] : [...onFailure, startLimit]),
+    ...lineOf('OnFailure', targetsOf('OnFailure')),
+    ...(needsStartLimit ? startLimit : []),
   ]
+}
+
+/** Whether a unit that keeps failing waits so long between its starts that it never reaches its start limit. */
+function restartsForEver({ properties }: Unit): boolean {
+  const { Restart = 'no', RestartUSec = '', StartLimitBurst = '', StartLimitIntervalUSec = '' } = properties
+  if (Restart !== 'always' && Restart !== 'on-failure') return false
+
+  const starts = Number(StartLimitBurst)
+  return starts === 0 || starts * spanMs(RestartUSec) >= spanMs(StartLimitIntervalUSec)
+}
+
+/** Reads `0`, `100ms`, `1min 30s` or `infinity`. Weeks and longer units count as infinite. */
+function spanMs(text: string): number {
+  if (text === 'infinity') return Infinity
+  return text
+    .matchAll(/([\d.]+)([a-z]+)/g)
+    .reduce((sum, [, count, unit]) => sum + Number(count) * (msByUnit[unit!] ?? Infinity), 0)
 }
 
 function dependenciesOf(unit: Unit, name: string): string[] {

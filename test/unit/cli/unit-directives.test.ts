@@ -28,7 +28,7 @@ describe('dependencies', () => {
     ['Requires=a.mount b.service', 'Requires=a.mount', ['Requires=a.mount', 'Wants=b.service']],
     ['Requires=alias.service\nAfter=alertmanager.service promhive.service', '', []],
     ['RequiresMountsFor="/a b" /%i', '', ['RequiresMountsFor="/a b" /main']],
-    ['', 'OnFailure=notify@%n.service', ['OnFailure=notify@%n.service', 'StartLimitIntervalSec=60']],
+    ['', 'OnFailure=a@%n.service', ['OnFailure=a@%n.service', expect.stringMatching(/^#/), 'StartLimitIntervalSec=60']],
   ])('of %j and %j become %j', (prometheus, alertmanager, lines) => {
     const units = [
       unitOf('prometheus@main.service', prometheus),
@@ -36,6 +36,22 @@ describe('dependencies', () => {
     ]
     expect(inheritedDependencies(units)).toEqual(lines)
   })
+
+  it.each([
+    ['no', '5s', '10s', true],
+    ['always', '100ms', '10s', true],
+    ['always', '15s', '1min 30s', true],
+    ['always', '5s', 'infinity', true],
+    ['always', '5s', '10s', false],
+    ['on-failure', '100ms', '0', false],
+  ])(
+    'of Restart=%s after %s, with five starts in %s, have a start limit: %s',
+    (Restart, RestartUSec, StartLimitIntervalUSec, hasLimit) => {
+      const properties = { Restart, RestartUSec, StartLimitIntervalUSec, StartLimitBurst: '5' }
+      const lines = inheritedDependencies([unitOf('prometheus.service', 'OnFailure=page.service', properties)])
+      expect([lines[0], lines.includes('StartLimitIntervalSec=60')]).toEqual(['OnFailure=page.service', hasLimit])
+    },
+  )
 
   it('include linked services, and an Alertmanager that stays', () => {
     const properties = { Requires: 'system.slice alertmanager.service', Wants: 'tmp.mount linked.service' }
@@ -75,6 +91,7 @@ describe('a variable of one service', () => {
   it.each([
     [{ AWS_ACCESS_KEY_ID: 'k' }, 'sns_configs: []', 'sns_configs'],
     [{ https_proxy: 'p' }, 'proxy_from_environment: true', 'proxy_from_environment'],
+    [{ HTTPS_PROXY: 'p' }, 'tracing:\n  endpoint: a', 'tracing'],
     [{ NO_PROXY: 'p' }, 'remote_write: [{sigv4: {}}]', 'remote_write'],
     [{ SSL_CERT_FILE: 'f', SSL_CERT_DIR: 'd' }, '', 'the TLS connections'],
   ])('%j is refused if the other has %j', (variables, configuration, affected) => {
@@ -85,6 +102,7 @@ describe('a variable of one service', () => {
   it.each([
     ['AWS_ACCESS_KEY_ID', 'slack_configs: []'],
     ['HTTPS_PROXY', 'sns_configs: [{sigv4: {}, http_config: {proxy_from_environment: false}}]'],
+    ['HTTPS_PROXY', 'scrape_configs: [{job_name: tracing, static_configs: [{targets: [tracing:8888]}]}]'],
     ['SSL_CERT_FILE', 'slack_configs: []'],
   ])('%s is named if the other has %j', (name, configuration) => {
     expect(check({ [name]: 'x' }, configuration)).toEqual([
