@@ -129,7 +129,7 @@ it.each([
   'goes on while nobody reads %d lines of its log, and counts those that it drops',
   { timeout: 60_000 },
   async (count, drops) => {
-    const script = `import { nodeLogger } from './src/ports/node/logger.ts'
+    const script = `import { nodeLogger } from './src/core/ports/node/logger.ts'
     const logger = nodeLogger({ level: 'info', format: 'json' })
     for (let i = 0; i < ${count}; i++) logger.error({ i }, 'x'.repeat(1000))
     console.log('done')
