@@ -14,7 +14,7 @@ export interface SimulatedBusNetwork {
   readonly faults: BusFaults
   member(name: string): Bus
   /** Blocks or unblocks messages from `from` to `to`. The other direction is not affected. */
-  partition(from: string, to: string, cut: boolean): void
+  setPartitioned(from: string, to: string, cut: boolean): void
 }
 
 type Envelope = Readonly<{ from: string; body: unknown }>
@@ -111,6 +111,6 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
   return {
     faults,
     member,
-    partition: (from, to, broken) => void (broken ? cuts.add(`${from} ${to}`) : cuts.delete(`${from} ${to}`)),
+    setPartitioned: (from, to, broken) => void (broken ? cuts.add(`${from} ${to}`) : cuts.delete(`${from} ${to}`)),
   }
 }

@@ -68,7 +68,7 @@ export class SimulatedManagedServers {
   /** From now on, the connection of this host goes where `client` wants it. */
   addClient(host: string, client: Client): void {
     this.#clients.set(host, { client, server: null })
-    this.#nats.cut(host, true)
+    this.#nats.setCutOff(host, true)
     this.#update()
   }
 
@@ -93,8 +93,8 @@ export class SimulatedManagedServers {
       if (server === null) connection.server = this.#connect(host, client, usable)
       else if (!usable.includes(server)) connection.server = null
 
-      if (connection.server !== server) this.#nats.cut(host, connection.server === null)
-      this.#nats.cutServer(host, this.isolated.has(host) && client.current.servers.length > 1)
+      if (connection.server !== server) this.#nats.setCutOff(host, connection.server === null)
+      this.#nats.setServerCutOff(host, this.isolated.has(host) && client.current.servers.length > 1)
     }
   }
 

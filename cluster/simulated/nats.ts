@@ -29,12 +29,12 @@ export interface SimulatedNats {
   /** A node's connection. Connecting again under the same name, as after a crash, ends the one before. */
   connect(node: string): SimulatedConnection
   /** Disconnects a node from NATS, or reconnects it. */
-  cut(node: string, cut: boolean): void
+  setCutOff(node: string, cut: boolean): void
   /**
    * Partitions a node's NATS server from the other servers, or heals that. It stores nothing, but still echoes the
    * node's messages.
    */
-  cutServer(node: string, cut: boolean): void
+  setServerCutOff(node: string, cut: boolean): void
   /** Takes NATS down, so that no request gets a response, or brings it back. */
   setDown(isDown: boolean): void
   /**
@@ -232,8 +232,8 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     for (const [name, connection] of connections) {
       for (const other of connections.keys()) {
         const broken = !connected(name) || !connected(other) || connection.store() !== connections.get(other)!.store()
-        network.partition(name, other, broken)
-        network.partition(other, name, broken)
+        network.setPartitioned(name, other, broken)
+        network.setPartitioned(other, name, broken)
       }
       connection.setConnected(hasServer(name))
     }
@@ -245,12 +245,12 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     servers,
     busFaults: network.faults,
     connect,
-    cut(node, cut) {
+    setCutOff(node, cut) {
       if (cut) disconnectedNodes.add(node)
       else disconnectedNodes.delete(node)
       updateConnections()
     },
-    cutServer(node, cut) {
+    setServerCutOff(node, cut) {
       if (nodesWithCutServer.has(node) === cut) return
       if (cut) nodesWithCutServer.add(node)
       else nodesWithCutServer.delete(node)

@@ -33,10 +33,10 @@ const restart: Begin = (world, { who }) => {
     (alertmanagers as readonly string[]).includes(who) ? world.startAlertmanager(who) : world.startNode(who)
 }
 
-function cutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
+function setCutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
   for (const name of world.names) {
-    world.network.partition(who, name, isCut)
-    world.network.partition(name, who, isCut)
+    world.network.setPartitioned(who, name, isCut)
+    world.network.setPartitioned(name, who, isCut)
   }
 }
 
@@ -89,32 +89,32 @@ const kinds = {
     return () => apply(-byMs)
   },
   'node is cut off from NATS': (world, { who }) => {
-    world.nats.cut(who, true)
-    return () => world.nats.cut(who, false)
+    world.nats.setCutOff(who, true)
+    return () => world.nats.setCutOff(who, false)
   },
   'node does not reach another': (world, { who, other }) => {
-    world.network.partition(who, other, true)
-    return () => world.network.partition(who, other, false)
+    world.network.setPartitioned(who, other, true)
+    return () => world.network.setPartitioned(who, other, false)
   },
   'node is cut off from everyone': (world, { who }) => {
-    world.nats.cut(who, true)
-    cutFromNodes(world, who, true)
+    world.nats.setCutOff(who, true)
+    setCutFromNodes(world, who, true)
     return () => {
-      world.nats.cut(who, false)
-      cutFromNodes(world, who, false)
+      world.nats.setCutOff(who, false)
+      setCutFromNodes(world, who, false)
     }
   },
   'node is cut off together with its NATS server': (world, { who, shard, degree }) => {
-    world.nats.cutServer(who, true)
-    cutFromNodes(world, who, true)
+    world.nats.setServerCutOff(who, true)
+    setCutFromNodes(world, who, true)
     return () => {
       // The server that returns makes streams choose their leaders again. One has its leader at once, and each further
       // one takes longer
       const { shards } = world
       for (let n = 1; n < shards; n++)
         world.nats.loseLeader((shard + 1 + n) % shards, (degree * electionMsMax * n) / (shards - 1))
-      world.nats.cutServer(who, false)
-      cutFromNodes(world, who, false)
+      world.nats.setServerCutOff(who, false)
+      setCutFromNodes(world, who, false)
     }
   },
   'NATS is away': (world) => {
@@ -191,10 +191,10 @@ const kinds = {
   'a second hive is founded': (world) => {
     // The new node finds empty NATS servers that no member reaches, and so founds a hive of its own
     const members = world.names
-    for (const name of members) world.nats.cut(name, true)
+    for (const name of members) world.nats.setCutOff(name, true)
     world.nats.loseAll()
     world.startNode(joiner)
-    return () => members.forEach((name) => world.nats.cut(name, false))
+    return () => members.forEach((name) => world.nats.setCutOff(name, false))
   },
   'a node is drained': (world, { who }) => {
     const order = (verb: 'drain' | 'restore'): void => {
@@ -228,27 +228,27 @@ const kinds = {
   },
   'two nodes are cut off from NATS and the others': (world, { who, other }) => {
     const pair = [who, other]
-    const apply = (isCut: boolean): void => {
+    const setCut = (isCut: boolean): void => {
       for (const name of pair) {
-        world.nats.cut(name, isCut)
+        world.nats.setCutOff(name, isCut)
         for (const far of world.names.filter((one) => !pair.includes(one))) {
-          world.network.partition(name, far, isCut)
-          world.network.partition(far, name, isCut)
+          world.network.setPartitioned(name, far, isCut)
+          world.network.setPartitioned(far, name, isCut)
         }
       }
     }
-    apply(true)
-    return () => apply(false)
+    setCut(true)
+    return () => setCut(false)
   },
   'an Alertmanager crashes': restart,
   'Alertmanagers do not hear each other': (world, { who, other, degree }) => {
-    const apply = (isCut: boolean): void => {
-      world.wire.partition(who, other, isCut)
+    const setCut = (isCut: boolean): void => {
+      world.wire.setPartitioned(who, other, isCut)
       // With a higher degree, only one direction is cut
-      if (degree < 0.7) world.wire.partition(other, who, isCut)
+      if (degree < 0.7) world.wire.setPartitioned(other, who, isCut)
     }
-    apply(true)
-    return () => apply(false)
+    setCut(true)
+    return () => setCut(false)
   },
   'the pager fails': (world, { degree }) => {
     world.pagerFails = 0.3 + degree * 0.7
@@ -360,13 +360,13 @@ export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void
     const place = `${kind} ${who} ${concernsOther ? fault.other : fault.shard}`
 
     world.clock.after(atMs, () => {
-      world.say(`---- ${printFault(fault)}`)
+      world.addToLog(`---- ${printFault(fault)}`)
       const known = open.get(place) ?? { count: 0, end: () => {} }
       open.set(place, known)
       if (known.count++ === 0) known.end = kinds[kind](world, fault)
       world.clock.after(forMs, () => {
         if (--known.count > 0) return
-        world.say(`---- over: ${kind} ${who}`)
+        world.addToLog(`---- over: ${kind} ${who}`)
         known.end()
       })
     })

@@ -67,7 +67,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
     work === 'writes' ? moreClients : clients,
   )
   const bulk = plan.sizes === undefined ? null : new BulkClient(world, rng.fork(), plan.sizes)
-  if (plan.sizes !== undefined) world.say(`planned: sizes ${JSON.stringify(plan.sizes)}`)
+  if (plan.sizes !== undefined) world.addToLog(`planned: sizes ${JSON.stringify(plan.sizes)}`)
 
   const receiver = plan.isSending === true ? new Receiver(() => world.clock.nowMs()) : null
   // The receiver of remote write fails during the outages of the first scraped host
@@ -97,7 +97,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
     const brokenByRemovals = watchReplicaRemovals(world)
 
     await world.clock.advance(plan.healedMs)
-    world.say('---- everything has healed')
+    world.addToLog('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
     bulk?.stop()
@@ -132,7 +132,7 @@ function scheduleConversions(world: HiveWorld, endMs: number): void {
     for (const { name, storage } of world.nodes)
       storage
         .maintain()
-        .catch((thrown: unknown) => world.say(`${name} cannot maintain its storage: ${messageOf(thrown)}`))
+        .catch((thrown: unknown) => world.addToLog(`${name} cannot maintain its storage: ${messageOf(thrown)}`))
   }
   for (let atMs = convertEveryMs; atMs < endMs; atMs += convertEveryMs) world.clock.after(atMs, maintainAll)
 }

@@ -191,7 +191,7 @@ export class HiveWorld {
   }
 
   /** Adds a line to `log`, with the virtual time in seconds. */
-  say(text: string): void {
+  addToLog(text: string): void {
     this.log.push(`${(this.clock.monotonicMs() / 1000).toFixed(3).padStart(9)} ${text}`)
   }
 
@@ -277,7 +277,7 @@ export class HiveWorld {
     this.#versions.set(name, version)
     const node = this.server(name)
     if (node === null) return
-    this.say(`---- ${name} loads version ${version}`)
+    this.addToLog(`---- ${name} loads version ${version}`)
     this.machine(name)!.pass(
       () =>
         void node.roles
@@ -381,7 +381,7 @@ export class HiveWorld {
       },
       (thrown: unknown) => {
         if (machine.isDead) return
-        this.say(
+        this.addToLog(
           `${name} cannot start: ${thrown instanceof Error && !/simulated|cannot/.test(thrown.message) ? thrown.stack : messageOf(thrown)}`,
         )
         begun.isWanted = false
@@ -396,7 +396,7 @@ export class HiveWorld {
     const say =
       (level: string) =>
       (fields: Readonly<Record<string, unknown>>, message: string): void =>
-        void (machine.isDead || this.say(`${name} ${level} ${message} ${JSON.stringify(fields)}`))
+        void (machine.isDead || this.addToLog(`${name} ${level} ${message} ${JSON.stringify(fields)}`))
     const logger: Logger = {
       debug: () => {},
       info: say('info'),
@@ -497,13 +497,13 @@ export class HiveWorld {
     // The node exits when a clone supersedes it, or when its hive is displaced
     void member.fenced.then((fence) => {
       if (machine.isDead) return
-      this.say(`${name} exits: ${fence}`)
+      this.addToLog(`${name} exits: ${fence}`)
       if (fence === 'displaced') this.displacedMs = this.clock.nowMs()
       place.isWanted = false
       this.#stop(place)
       this.startNode(name)
     })
-    this.say(`${name} serves`)
+    this.addToLog(`${name} serves`)
     return { name, membership, member, storage, roles, alertmanager, incidents }
   }
 
@@ -539,7 +539,7 @@ export class HiveWorld {
     await roles.apply(loaded)
     roles.start()
     keepMaintained(storage, ports)
-    this.say(`${name} serves`)
+    this.addToLog(`${name} serves`)
     return { name, membership: null, storage, roles, alertmanager, incidents }
   }
 
@@ -658,7 +658,7 @@ export class HiveWorld {
       )
       return { status: problems.length > 0 ? 400 : 200 }
     })
-    this.say(`${name} serves`)
+    this.addToLog(`${name} serves`)
     return opened
   }
 }

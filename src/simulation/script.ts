@@ -67,7 +67,7 @@ const defaults = { who: '', other: '', shard: 0, degree: 0.5, forMs: 0 }
 type Subject = Pick<Fault, 'who' | 'other' | 'shard'>
 type Options = ReadonlyMap<string, string>
 
-function fill(phrase: string, { who, other, shard }: Subject): string {
+function withSubject(phrase: string, { who, other, shard }: Subject): string {
   return phrase.replace('WHO', who).replace('OTHER', other).replace('SHARD', String(shard))
 }
 
@@ -171,7 +171,7 @@ class Script {
 
   plan(): HivePlan {
     for (const fault of this.#open)
-      throw new Error(`the script lacks "${fill(phrases[fault.kind][1]!, fault)}": all faults must end`)
+      throw new Error(`the script lacks "${withSubject(phrases[fault.kind][1]!, fault)}": all faults must end`)
     return {
       seed: 1,
       ...this.#start,
@@ -191,7 +191,7 @@ class Script {
 
   /** Returns false if the statement ends no open fault. */
   #endFault(statement: string): boolean {
-    const fault = [...this.#open].find((one) => fill(phrases[one.kind][1]!, one) === statement)
+    const fault = [...this.#open].find((one) => withSubject(phrases[one.kind][1]!, one) === statement)
     if (fault === undefined) return false
     this.#open.delete(fault)
     this.#faults[this.#faults.indexOf(fault)] = { ...fault, forMs: this.#nowMs - fault.atMs }
@@ -274,8 +274,8 @@ export function printScript(plan: HivePlan): string {
       degree !== defaults.degree ? ` severity=${degree.toFixed(3)}` : '',
       end === undefined && forMs > 0 ? ` for=${forMs / 1000}s` : '',
     ]
-    events.push({ atMs, text: fill(begin, fault) + options.join('') })
-    if (end !== undefined) events.push({ atMs: atMs + forMs, text: fill(end, fault) })
+    events.push({ atMs, text: withSubject(begin, fault) + options.join('') })
+    if (end !== undefined) events.push({ atMs: atMs + forMs, text: withSubject(end, fault) })
   }
 
   const {

@@ -175,7 +175,7 @@ export class Workload {
           isFalseEnd: true,
         })
 
-      this.#world.say(`pager: ${instance} is ${status}, says ${from}${isRefused ? ', and hears no answer' : ''}`)
+      this.#world.addToLog(`pager: ${instance} is ${status}, says ${from}${isRefused ? ', and hears no answer' : ''}`)
     }
     return { status: isRefused ? 500 : 200 }
   }

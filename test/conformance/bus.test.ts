@@ -68,7 +68,7 @@ it('simulated network: faults happen, by seed, and partitions cut one way', asyn
     expect(ok).toBeLessThan(32)
 
     network.faults.lostReply = 0
-    network.partition('b', 'a', true)
+    network.setPartitioned('b', 'a', true)
     const before = seen.length
     a.publish('s', { body: -1 })
     const cut = a.request('ask', { body: 1 }, 500)
@@ -76,7 +76,7 @@ it('simulated network: faults happen, by seed, and partitions cut one way', asyn
     await clock.advance(600)
     expect(seen.length).toBeGreaterThan(before) // a reaches b, b does not reach a
     await expect(cut).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' })
-    network.partition('b', 'a', false)
+    network.setPartitioned('b', 'a', false)
     const mended = a.request('ask', { body: 'back' }, 500)
     await clock.advance(200)
     expect((await mended).body).toBe('back')
@@ -100,13 +100,13 @@ it('simulated servers: a node that is partitioned hears nothing and is not asked
   const seen: unknown[] = []
   b.subscribe('news', ({ body }) => seen.push(body))
   b.subscribe('ask', ({ body }, reply) => reply.send({ body }))
-  nats.cut('b', true)
+  nats.setCutOff('b', true)
   a.publish('news', { body: 1 })
   await expect(run(a.request('ask', { body: 1 }, 500))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   const codes = new Set<string>()
   for (let i = 0; i < 20; i++) await run(b.request('ask', { body: 1 }, 500)).catch(({ code }) => codes.add(code))
   expect([...codes].sort()).toEqual(['QUERY_TIMEOUT', 'UNAVAILABLE'])
-  nats.cut('b', false)
+  nats.setCutOff('b', false)
   a.publish('news', { body: 2 })
   expect(await run(a.request('ask', { body: 1 }, 500))).toEqual({ body: 1 })
   expect(seen).toEqual([2])

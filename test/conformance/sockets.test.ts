@@ -124,7 +124,7 @@ it('simulated: a cut line swallows packets and holds streams back until it is me
     .listen({ host: 'b', port: 2 }, (stream) => void stream.read().then((bytes) => hear('b')(bytes!)))
   wire.names.set('b', ['b'])
   const stream = await runIn(clock, wire.sockets('a').connect({ host: 'b', port: 2, timeoutMs: 1000 }))
-  wire.partition('a', 'b', true)
+  wire.setPartitioned('a', 'b', true)
   a.send(Buffer.from('lost'), b.address)
   b.send(Buffer.from('packet'), a.address)
   await stream.write(Buffer.from('stream'))
@@ -133,7 +133,7 @@ it('simulated: a cut line swallows packets and holds streams back until it is me
   await expect(runIn(clock, wire.sockets('a').connect({ host: 'b', port: 2, timeoutMs: 1000 }))).rejects.toMatchObject({
     code: 'QUERY_TIMEOUT',
   })
-  wire.partition('a', 'b', false)
+  wire.setPartitioned('a', 'b', false)
   await clock.advance(1000)
   expect(heard).toEqual(['a hears packet', 'b hears stream'])
   wire.crash('b')

@@ -169,7 +169,7 @@ describe('a hive', () => {
   it('refuses a save that only one node could store', async () => {
     const { save, finish, titles, nats } = startWorld(3)
     await finish(save(1, null, 'a'))
-    nats.cut('n1', true)
+    nats.setCutOff('n1', true)
     expect([await finish(save(1, 'a', 'b')), titles()]).toEqual([['UNAVAILABLE'], ['a', 'a', 'a']])
   })
 

@@ -29,9 +29,9 @@ it.each(variants([[['a']], [['a', 'b']]]))(
     const { world, workload, write } = await hiveOf(members)
     const split = (isCut) => {
       for (const name of members) {
-        world.nats.cut(name, isCut)
-        world.network.partition(name, 'c', isCut)
-        world.network.partition('c', name, isCut)
+        world.nats.setCutOff(name, isCut)
+        world.network.setPartitioned(name, 'c', isCut)
+        world.network.setPartitioned('c', name, isCut)
       }
     }
     split(true)

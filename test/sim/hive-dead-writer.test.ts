@@ -14,7 +14,7 @@ it('the survivor saves the hints, and can then change its workers', { timeout: 1
     await world.clock.advance(15_000)
   }
 
-  world.nats.cut('b', true)
+  world.nats.setCutOff('b', true)
   const appender = world.node('b').storage.appender.lingering()
   const handles = Uint32Array.of(appender.open(['__name__', 'last']))
   const timeMs = Math.floor(world.clock.nowMs())

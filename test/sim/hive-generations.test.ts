@@ -75,7 +75,7 @@ it('a planned move of NATS is not reported as a loss, but a takeover is', option
   /** The logs of all nodes, and the status and the query warnings of one. */
   const reportsDuring = async (seconds) => {
     const reports = []
-    world.say = (line) => reports.push(line)
+    world.addToLog = (line) => reports.push(line)
     for (let step = 0; step < 4 * seconds; step++) {
       reports.push(...clusterStatus('h', a.membership, a.member).underWay)
       const gaps = new Gaps({ startMs: 0 })

@@ -42,7 +42,7 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
       if (path.includes('promhive-check.json') || --diesAtWrite > 0) return
       diesAtWrite = Infinity
       const { name } = world.nodes.find(({ membership }) => String(membership.number) === node)
-      world.say(`${name} dies while it writes to the bucket`)
+      world.addToLog(`${name} dies while it writes to the bucket`)
       clock.after(0, () => world.crash(name))
       clock.after(40_000, () => world.startNode(name))
     }

@@ -54,7 +54,7 @@ const distant = (ms) => (world, isOn) => (world.machine('c').distanceMs = isOn ?
 const cases = [
   ['nothing happens', []],
   ['NATS is down', [natsDown]],
-  ['a node is cut off from NATS', [(world, isOn) => world.nats.cut('b', isOn)]],
+  ['a node is cut off from NATS', [(world, isOn) => world.nats.setCutOff('b', isOn)]],
   ['a stream has no leader', [(world, isOn) => isOn && world.nats.loseLeader(1, 20_000)]],
   ['messages are late', [(world, isOn) => (world.nats.busFaults.delayMs = [1, isOn ? 700 : 5])]],
   ['a node is far away', [distant(400)]],

@@ -13,7 +13,7 @@ import { variants } from '../support/long-tests.ts'
 import { runningHive } from '../support/hive/running.ts'
 
 const names = ['a', 'b', 'c']
-const apart = (world, name, isCut) => names.forEach((other) => world.network.partition(other, name, isCut))
+const apart = (world, name, isCut) => names.forEach((other) => world.network.setPartitioned(other, name, isCut))
 
 const troubles = {
   crashes: [(world, name) => world.crash(name), (world, name) => world.startNode(name)],
@@ -96,7 +96,7 @@ it(
     const { clock, nats } = world
     workload.stop()
     await clock.advance(8_000)
-    nats.cut('b', true)
+    nats.setCutOff('b', true)
     await clock.advance(7_000)
     const { appender } = world.node('a').storage
     const handles = Uint32Array.from({ length: 16 }, (_, i) => appender.open(['__name__', 'm', 'i', `${i}`]))
@@ -110,7 +110,7 @@ it(
     await write()
     for (const name of ['a', 'c']) world.crash(name)
     nats.setDown(false)
-    nats.cut('b', false)
+    nats.setCutOff('b', false)
     world.startNode('a')
     await clock.advance(25_000)
     world.startNode('c')

@@ -88,7 +88,7 @@ async function live(hive: StoredHive, rng) {
   for (let step = 0; step < 8; step++) {
     for (let n = rng.below(3); n > 0; n--) damageReplica(world, victim, rng.below(table().rows.length), rng)
     const event = pick([...Object.keys(events), 'write', 'write', 'delete', 'delete', 'crash'])
-    world.say(`---- ${event}`)
+    world.addToLog(`---- ${event}`)
     await events[event]()
     await hive.wait(pick([0, 0.02, 0.1, 1]))
     if (rng.chance(0.5)) await check()

@@ -88,11 +88,11 @@ async function expectRulesToWork(name) {
 async function leaveAlone({ hasNats }) {
   await stop('b')
   await advance(90)
-  world.network.partition('b', 'a', true)
+  world.network.setPartitioned('b', 'a', true)
   await boot('b')
   await advance(3)
   await stop('a')
-  world.network.partition('b', 'a', false)
+  world.network.setPartitioned('b', 'a', false)
   world.nats.setDown(!hasNats)
   await advance(45)
 }
@@ -235,12 +235,12 @@ it.each(['in turn', 'at once'])('new disks %s are a loss, until it is accepted',
   await start(['a', 'b'])
   wipe('b')
   if (when === 'in turn') {
-    world.network.partition('b', 'a', true)
+    world.network.setPartitioned('b', 'a', true)
     await boot('b')
     await advance(2)
   }
   wipe('a')
-  world.network.partition('b', 'a', false)
+  world.network.setPartitioned('b', 'a', false)
   for (const name of ['b', 'a']) world.startNode(name)
   await advance(40)
 
@@ -258,7 +258,7 @@ it.each(['in turn', 'at once'])('new disks %s are a loss, until it is accepted',
 
 it('the death of the only replica together with its log is a loss', async () => {
   await start(['a'], { shards: 2 })
-  world.network.partition('b', 'a', true)
+  world.network.setPartitioned('b', 'a', true)
   await boot('b')
   await advance(3)
   world.crash('a')
@@ -333,7 +333,7 @@ it('queries warn of the spool of a node that has stopped before it could send it
   await stop('a')
   world.nats.setDown(true)
   await advance(30)
-  world.nats.cut('b', true)
+  world.nats.setCutOff('b', true)
   world.nats.setDown(false)
   await boot('a')
   await advance(1)
@@ -341,7 +341,7 @@ it('queries warn of the spool of a node that has stopped before it could send it
   await advance(20)
   expect((await read('a')).warnings).toContain('wait on the disk of a node')
 
-  world.nats.cut('b', false)
+  world.nats.setCutOff('b', false)
   await boot('b')
   await advance(20)
   expect((await read('a')).warnings).toBe('')

@@ -39,8 +39,8 @@ async function hive(options: Partial<SiteOptions> = {}) {
 
 function setCut({ world }: Site, others: readonly string[], isCut: boolean, name = 'a') {
   for (const other of others) {
-    world.network.partition(name, other, isCut)
-    world.network.partition(other, name, isCut)
+    world.network.setPartitioned(name, other, isCut)
+    world.network.setPartitioned(other, name, isCut)
   }
 }
 
@@ -51,10 +51,10 @@ function unplug(site: Site, reached: readonly string[] = []) {
   const { world } = site
   const others = [...site.names.slice(1), ...outside].filter((host) => !reached.includes(host))
   setCut(site, others, true)
-  world.nats.cut('a', true)
+  world.nats.setCutOff('a', true)
   return (natsDelayMs = 3_000) => {
     setCut(site, others, false)
-    world.clock.after(natsDelayMs, () => world.nats.cut('a', false))
+    world.clock.after(natsDelayMs, () => world.nats.setCutOff('a', false))
   }
 }
 
@@ -182,12 +182,12 @@ it('pages at once while it reaches the pager but no node, and that page is not r
 it('pages for no healthy target if the one of two machines that has NATS is unplugged', async () => {
   const { site, states } = await hive({ names: ['a', 'b'], intervalMs: 5_000 })
   setCut(site, ['b', ...outside], true)
-  site.world.nats.cut('b', true)
+  site.world.nats.setCutOff('b', true)
   states['localhost'] = 'errors'
   expect(await site.pagesWithin(50)).toEqual([])
 
   setCut(site, ['b', ...outside], false)
-  site.world.nats.cut('b', false)
+  site.world.nats.setCutOff('b', false)
   expect(unique(await site.pagesWithin(15))).toEqual(['Errors localhost firing'])
   expect(await site.pagesWithin(120)).toEqual([])
 })

@@ -47,14 +47,14 @@ it.each([
   const { world } = hive
   const [admin] = adminsOf(hive)
   expect((await world.run(admin.snapshot(true))).warnings).toEqual([])
-  world.network.partition('a', 'b', true)
+  world.network.setPartitioned('a', 'b', true)
   for (const name of 'ab') hive.flip(name, `${hive.blocks(name)[0]}/${file}`, -2)
   await hive.scrub()
   await hive.wait(1)
   const { name, warnings } = await world.run(adminsOf(hive, true)[0].snapshot(true))
   expect(warnings).toEqual([expect.stringContaining('shard 0 may lack samples')])
   expect(blockNames(world.disk('a'), `/data/snapshots/${name}`)).toHaveLength(blocks)
-  world.network.partition('a', 'b', false)
+  world.network.setPartitioned('a', 'b', false)
   await hive.wait(10)
   adminsOf(hive)
   expect((await world.run(admin.snapshot(false))).warnings).toEqual([

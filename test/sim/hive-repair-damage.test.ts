@@ -73,11 +73,11 @@ it('a window is collected for the bucket only after its repair', async () => {
   const { world, startMs } = hive
   const collect = () =>
     world.run(world.node('a').member.collectWindow({ startMs, endMs: startMs + windowMs }, '/window'))
-  world.network.partition('a', 'b', true)
+  world.network.setPartitioned('a', 'b', true)
   world.disk('a').remove(hive.blocks('a')[0])
   await hive.maintain()
   await expect(collect()).rejects.toThrow('may lack samples')
-  world.network.partition('a', 'b', false)
+  world.network.setPartitioned('a', 'b', false)
   await hive.settle()
   expect((await collect()).map((path) => readMeta(world.disk('a'), `/window/${path}`).stats.numSamples)).toEqual([192])
 })

@@ -73,7 +73,11 @@ describe('a node is not available', () => {
   })
 
   it.each([
-    ['another node does not reach it', (world, isOn) => world.network.partition('a', 'c', isOn), /reachable from a$/],
+    [
+      'another node does not reach it',
+      (world, isOn) => world.network.setPartitioned('a', 'c', isOn),
+      /reachable from a$/,
+    ],
     ['NATS restarts', (world, isOn) => world.nats.setDown(isOn), /no contact to NATS/],
   ])('while %s', async (_, fault, reason) => {
     const pods = await installed()

@@ -194,10 +194,10 @@ it(
     const write = writer(world.node('c').storage)
     const timeMs = world.clock.nowMs()
     await world.run(write(timeMs, 1))
-    world.nats.cut('c', true)
+    world.nats.setCutOff('c', true)
     expect(await world.run(write(timeMs + 1, 2))).toMatchObject({ pending: true })
     world.crash('c')
-    world.nats.cut('c', false)
+    world.nats.setCutOff('c', false)
     await split(8, 10_000)
     expect(first().member.unsettled()).toEqual([
       'shards are splitting: 2 of 8 exist (waiting until c responds or is drained)',

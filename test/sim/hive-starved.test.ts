@@ -134,10 +134,10 @@ it('the heartbeats of a writer that responds too slowly reveal what the replicas
 it('a response names a partitioned member that receives writes, and rules go on', async () => {
   const { world, leader, follower, writer, write, read, evaluate } = await hiveWithWriter()
   const cut = (isCut) => {
-    world.nats.cut(writer, isCut)
+    world.nats.setCutOff(writer, isCut)
     for (const name of [leader, follower]) {
-      world.network.partition(name, writer, isCut)
-      world.network.partition(writer, name, isCut)
+      world.network.setPartitioned(name, writer, isCut)
+      world.network.setPartitioned(writer, name, isCut)
     }
   }
   const lacking = { samples: 1, warnings: [], infos: [expect.stringMatching(`^node ${writer} receives writes`)] }
@@ -201,10 +201,10 @@ it('a counter does not go backwards when a node stalls in a scrape, and another 
   expect(scraper).not.toBe(stalled)
 
   // It has to spool its samples, and shards accept those out of order
-  world.nats.cut(stalled, true)
+  world.nats.setCutOff(stalled, true)
   machine.resume()
   await clock.advance(5_000)
-  world.nats.cut(stalled, false)
+  world.nats.setCutOff(stalled, false)
   await clock.advance(20_000)
 
   const { queryable } = world.node(stalled).roles.queries

@@ -50,8 +50,8 @@ async function pagingHive(names, world = {}) {
 
 function cut({ world }, name, others, isCut) {
   for (const other of others.filter((one) => one !== name)) {
-    world.network.partition(name, other, isCut)
-    world.network.partition(other, name, isCut)
+    world.network.setPartitioned(name, other, isCut)
+    world.network.setPartitioned(other, name, isCut)
   }
 }
 
@@ -81,7 +81,7 @@ describe.each([
   {
     name: 'whose NATS server has no quorum',
     names: ['a', 'b', 'c'],
-    loseNats: (nats, isLost) => nats.cutServer('b', isLost),
+    loseNats: (nats, isLost) => nats.setServerCutOff('b', isLost),
   },
 ])('the survivor $name', ({ names, loseNats }) => {
   const dead = names.filter((name) => name !== 'b')
@@ -194,11 +194,11 @@ it.each([40, 100, 400])(
   async (seconds) => {
     const { site } = await pagingHive(['a', 'b'])
     cut(site, 'b', ['a', ...hostNames], true)
-    site.world.nats.cut('b', true)
+    site.world.nats.setCutOff('b', true)
     expect(await site.pagesWithin(seconds)).toContain('Down h3 firing')
 
     // The rules stop on one side before the nodes can exchange their records
-    site.world.nats.cut('b', false)
+    site.world.nats.setCutOff('b', false)
     cut(site, 'b', hostNames, false)
     await site.pagesWithin(20)
     cut(site, 'b', ['a'], false)
@@ -214,7 +214,7 @@ it('pages while a node sends the spool of a long partition, and then gives that 
   const { world } = site
   const warnings = () => clusterBackend('h', world.node('a').membership, async () => []).status().warnings
   cut(site, 'b', ['a'], true)
-  world.nats.cut('b', true)
+  world.nats.setCutOff('b', true)
   await site.pagesWithin(600)
 
   // As with a spool of days, the records are slow to reach the log, and neither hints nor a new replica arrive
@@ -235,7 +235,7 @@ it('pages while a node sends the spool of a long partition, and then gives that 
   const endFaults = () => faults.forEach((fault) => fault.mockRestore())
   onTestFinished(endFaults)
   cut(site, 'b', ['a'], false)
-  world.nats.cut('b', false)
+  world.nats.setCutOff('b', false)
   await site.pagesWithin(30)
 
   const others = hostNames.slice(1)

@@ -231,7 +231,7 @@ it('a slow node does not stand in while a healthy one can', async () => {
   const { world, wait, targetsOf } = await hiveOf({ a: apps, b: apps, c: apps })
   world.machine('c').syncMs = 4_000
   await wait(90)
-  for (const target of apps) world.network.partition('a', target, true)
+  for (const target of apps) world.network.setPartitioned('a', target, true)
   await wait(70)
   expect([(await targetsOf('b')).length, (await targetsOf('c')).length]).toEqual([20, 0])
 })

@@ -193,7 +193,7 @@ it.each([
     expect(reads()).toEqual([])
 
     // Its own replicas now miss a write
-    world.nats.cut(world.names[1], true)
+    world.nats.setCutOff(world.names[1], true)
     await world.clock.advance(8_000)
     await world.run(write(world.nodes[0], 'x', 100))
     expect(await query(world.nodes[1], 'sum(x)')).toBe(4_000)

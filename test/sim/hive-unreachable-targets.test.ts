@@ -54,7 +54,7 @@ async function hiveOf(names, nearby = [], ofOtherJob = []) {
     wait,
     down,
     downCount,
-    cut: (isCut) => apps.forEach((target) => world.network.partition('a', target, isCut)),
+    cut: (isCut) => apps.forEach((target) => world.network.setPartitioned('a', target, isCut)),
     targetsOfA: () => apps.filter((target) => lastClients.get(target) === 'a'),
     warnings: () => clusterBackend('h', world.node('b').membership, async () => []).status().warnings,
   }

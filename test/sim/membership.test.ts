@@ -152,8 +152,8 @@ it(`${runs} seeds: whatever happens, the hive becomes even again`, { timeout: 60
       if (what === 0 && nodes.size > 1 && nodes.has(name)) kill(name)
       else if (what === 1 && !nodes.has(name)) await start(name)
       else if (what === 2) {
-        nats.cut(name, true)
-        clock.after(rng.below(90_000), () => nats.cut(name, false))
+        nats.setCutOff(name, true)
+        clock.after(rng.below(90_000), () => nats.setCutOff(name, false))
       } else if (what === 3) {
         nats.setDown(true)
         clock.after(rng.below(30_000), () => nats.setDown(false))
@@ -164,7 +164,7 @@ it(`${runs} seeds: whatever happens, the hive becomes even again`, { timeout: 60
     }
     nats.setDown(false)
     for (const name of names) {
-      nats.cut(name, false)
+      nats.setCutOff(name, false)
       if (!nodes.has(name)) await start(name)
     }
     nats.faults.lostRequest = nats.faults.lostReply = 0

@@ -68,7 +68,7 @@ async function untilMoving({ hive, rng }: Scene): Promise<void> {
 
 async function crash({ hive: { world }, rng }: Scene, nodes: readonly HiveNode[]): Promise<void> {
   const crashOne = async ({ name }: HiveNode): Promise<void> => {
-    world.say(`---- ${name} crashes`)
+    world.addToLog(`---- ${name} crashes`)
     world.crash(name)
     await world.clock.sleep(rng.below(downMsMax))
     // The machine may have been destroyed meanwhile
@@ -79,7 +79,7 @@ async function crash({ hive: { world }, rng }: Scene, nodes: readonly HiveNode[]
 
 async function join({ hive, rng }: Scene): Promise<void> {
   const name = hive.addNode(pick(rng, hive.members))
-  hive.world.say(`---- ${name} joins`)
+  hive.world.addToLog(`---- ${name} joins`)
 }
 
 async function drain(scene: Scene, node = pick(scene.rng, scene.hive.members)): Promise<void> {
@@ -117,13 +117,13 @@ async function giveUpLiveNode(scene: Scene): Promise<void> {
   const { hive, rng } = scene
   const node = pick(rng, hive.members)
 
-  hive.isolate(node.name, true)
+  hive.setIsolated(node.name, true)
   await drainDead(scene, [node])
   scene.workload.isSplit = true
   await hive.world.clock.sleep(rng.below(40_000))
 
-  hive.world.say(`---- ${node.name} is reconnected`)
-  hive.isolate(node.name, false)
+  hive.world.addToLog(`---- ${node.name} is reconnected`)
+  hive.setIsolated(node.name, false)
 }
 
 async function startCopy({ hive, rng }: Scene): Promise<void> {
@@ -137,11 +137,11 @@ async function cloneFrozenNode({ hive, rng }: Scene): Promise<void> {
   const { name } = pick(rng, hive.members)
   const machines = world.names.length
 
-  world.say(`---- ${name} freezes, and its clone starts`)
+  world.addToLog(`---- ${name} freezes, and its clone starts`)
   const thaw = world.cloneNode(name)
   await world.clock.sleep(20_000 + rng.below(20_000))
 
-  world.say(`---- ${name} thaws`)
+  world.addToLog(`---- ${name} thaws`)
   thaw()
   const hasOneEnded = await waitFor(world.clock, 120_000, () => world.names.length === machines)
   if (!hasOneEnded) throw new Error(`${name} and its clone both keep running`)
@@ -151,7 +151,7 @@ async function cloneFrozenNode({ hive, rng }: Scene): Promise<void> {
 function destroy({ hive, workload }: Scene, { name }: HiveNode): void {
   const { world } = hive
   const mayHaveSpooled = world.node(name)?.member.recordsSpooled !== 0
-  world.say(`---- ${name} dies for good`)
+  world.addToLog(`---- ${name} dies for good`)
   world.destroy(name)
   if (!mayHaveSpooled) return
 
@@ -183,7 +183,7 @@ async function command(
       (thrown: unknown) => (outcome = messageOf(thrown)),
     )
     await waitFor(world.clock, 120_000, () => outcome !== null || world.node(node.name) !== node)
-    world.say(`---- ${text}, on ${node.name}: ${outcome ?? 'no response'}`)
+    world.addToLog(`---- ${text}, on ${node.name}: ${outcome ?? 'no response'}`)
     return outcome === 'done'
   }
 

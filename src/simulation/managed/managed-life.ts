@@ -52,7 +52,7 @@ export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
     for (const [i, host] of hosts.slice(0, plan.events?.length ?? drawnEvents).entries()) {
       const name = plan.events?.[i] ?? drawEvent(hive, rng)
       const isInterrupted = plan.isInterrupted ?? rng.chance(0.6)
-      world.say(`---- ${name}, and ${host} goes down`)
+      world.addToLog(`---- ${name}, and ${host} goes down`)
 
       outages.push({ host, fromMs: world.clock.monotonicMs(), toMs: Infinity })
       const crashes = Number(isInterrupted) + Number(name === 'power cut')
@@ -137,7 +137,7 @@ async function settle(hive: ManagedWorld): Promise<void> {
 
   const { members } = hive
   for (const node of world.nodes) if (!members.includes(node)) world.destroy(node.name)
-  world.say(`---- settled with ${world.names.join(', ')}; NATS runs on ${hive.servers.hosts.join(', ')}`)
+  world.addToLog(`---- settled with ${world.names.join(', ')}; NATS runs on ${hive.servers.hosts.join(', ')}`)
 }
 
 /** The reasons why the hive has not recovered yet. */

@@ -73,15 +73,15 @@ export class ManagedWorld {
   }
 
   /** Cuts a machine off from the other nodes, or reconnects it. It still reaches its targets and the pager. */
-  isolate(name: string, isCut: boolean): void {
+  setIsolated(name: string, isCut: boolean): void {
     const { network, names } = this.world
     if (isCut) this.servers.isolated.add(name)
     else this.servers.isolated.delete(name)
 
     const cut = (client: string, server: string): void => {
       const port = printAddress(peerAddress(server))
-      network.partition(client, port, isCut)
-      network.partition(port, client, isCut)
+      network.setPartitioned(client, port, isCut)
+      network.setPartitioned(port, client, isCut)
     }
     for (const other of names.filter((one) => one !== name)) {
       cut(name, other)
@@ -138,7 +138,7 @@ export class ManagedWorld {
     generations.onChange(() => {
       const { id, number, servers } = generations.current
       if (id !== loggedId)
-        this.world.say(`${name} adopts generation ${number}: ${servers.map((one) => one.name).join(', ')}`)
+        this.world.addToLog(`${name} adopts generation ${number}: ${servers.map((one) => one.name).join(', ')}`)
       loggedId = id
     })
   }

@@ -219,8 +219,8 @@ export class AlertmanagerCluster {
     for (const { host } of side) {
       for (const other of this.members) {
         if (side.includes(other)) continue
-        this.wire.partition(host, other.host, isCut)
-        if (bothWays) this.wire.partition(other.host, host, isCut)
+        this.wire.setPartitioned(host, other.host, isCut)
+        if (bothWays) this.wire.setPartitioned(other.host, host, isCut)
       }
     }
   }

@@ -38,8 +38,8 @@ export function disturb({
       case 0:
       case 1:
         onTrouble(`${node} is cut off`)
-        nats.cut(node, true)
-        return () => nats.cut(node, false)
+        nats.setCutOff(node, true)
+        return () => nats.setCutOff(node, false)
       case 2: {
         // This is about how long JetStream takes to elect a new leader.
         const forMs = 4000 + rng.below(5000)

@@ -23,7 +23,7 @@ export function damageReplica(world: HiveWorld, name: string, shard: number, rng
   const paths = [...blocks, ...files]
   if (paths.length === 0) return false
   const path = paths[rng.below(paths.length)]!
-  world.say(`---- ${name}: ${path} ${damageFile(disk, path, rng)}`)
+  world.addToLog(`---- ${name}: ${path} ${damageFile(disk, path, rng)}`)
   return true
 }
 

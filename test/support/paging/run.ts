@@ -39,9 +39,9 @@ export async function run(plan: PagingPlan): Promise<PagingRun> {
     world.clock.after(event.fromMs, () => {
       const node = site.names[event.pick % site.names.length]
       const text = `${event.kind}${/node|disk/.test(event.kind) ? ` (${node})` : ''}`
-      world.say(`event: ${text}`)
+      world.addToLog(`event: ${text}`)
       const end = eventKinds[event.kind].begin(stage, node, event)
-      if (end) world.clock.after(event.toMs - event.fromMs, () => (world.say(`event is over: ${text}`), end()))
+      if (end) world.clock.after(event.toMs - event.fromMs, () => (world.addToLog(`event is over: ${text}`), end()))
     })
   const watch = watchResults(site, plan)
   try {

@@ -175,7 +175,7 @@ export class Site {
         endsAtMs: Date.parse(endsAt),
       }
       this.pages.push({ atMs: this.nowMs, alert, status, from, delayMs: this.pager.delayMs, ...times })
-      this.world.say(`pager: ${alert} ${status}, from ${from}`)
+      this.world.addToLog(`pager: ${alert} ${status}, from ${from}`)
     }
     if (this.pager.delayMs > 0) await this.world.clock.sleep(this.pager.delayMs)
     return { status: 200 }

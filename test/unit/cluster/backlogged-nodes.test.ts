@@ -77,7 +77,7 @@ it.each([
   },
   {
     name: 'does its share in a second partition',
-    change: ({ nats }) => nats.cut('b', true),
+    change: ({ nats }) => nats.setCutOff('b', true),
     scraping: ['a', 'ab'],
     evaluating: ['a', 'ab'],
   },

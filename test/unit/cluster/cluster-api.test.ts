@@ -63,11 +63,11 @@ it('shows the hive, and takes orders by name', async () => {
     'At least 7 records of 2 shards are gone for good, from 2026-01-02T03:04:05.000Z until 2026-01-02T03:05:00.000Z: the NATS servers had lost them, and no node has them',
   ])
   // a replica on a node that is unresponsive does not count
-  nats.cut('b', true)
+  nats.setCutOff('b', true)
   await clock.advance(10_000)
   expect(clusterMetrics(a).find(({ name }) => name.endsWith('short_of_copies')).samples[0].value).toBe(4)
   expect(printStatus(backend.status())[2]).toMatch(/^b +silent for \d+ s /)
-  nats.cut('b', false)
+  nats.setCutOff('b', false)
   await clock.advance(10_000)
   await expect(backend.drain(['b', 'c'])).rejects.toThrow('the hive has no node "c"; it has a, b')
   verifyOnRequest(a, clock)

@@ -52,8 +52,8 @@ it('one that is partitioned is noticed, and has all it missed when it is back', 
   const [a, b, c] = peers
   const cut = (is: boolean): void => {
     for (const other of [b.host, c.host]) {
-      world.wire.partition(a.host, other, is)
-      world.wire.partition(other, a.host, is)
+      world.wire.setPartitioned(a.host, other, is)
+      world.wire.setPartitioned(other, a.host, is)
     }
   }
   cut(true)

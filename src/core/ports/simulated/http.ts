@@ -46,7 +46,7 @@ export interface SimulatedNetwork {
   /** An HTTP client port for a machine in this network. */
   http(from: string): Http
   /** Cuts or restores the direction from `from` to `to`. The other direction is separate. */
-  partition(from: string, to: string, cut: boolean): void
+  setPartitioned(from: string, to: string, cut: boolean): void
 }
 
 /** @param over rejects when the caller gives up. */
@@ -104,7 +104,7 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
       return () => void (hosts.get(host) === handler && hosts.delete(host))
     },
     http: (from) => ({ client: (options) => simulatedClient(options, clock, from, deliver) }),
-    partition(from, to, cut) {
+    setPartitioned(from, to, cut) {
       const way = `${from} ${to}`
       const waiting = cuts.get(way)
       if (cut) cuts.set(way, waiting ?? [])

@@ -36,7 +36,7 @@ export interface SimulatedWire {
   /** A Sockets port for the machine with this address. */
   sockets(host: string): Sockets
   /** Cuts or restores the direction from `from` to `to`. The other direction is separate. */
-  partition(from: string, to: string, cut: boolean): void
+  setPartitioned(from: string, to: string, cut: boolean): void
   /** Closes everything that the machine had open, without telling the others. */
   crash(host: string): void
 }
@@ -73,7 +73,7 @@ class Wire implements SimulatedWire {
   isCut(from: string, to: string): boolean {
     return this.#cuts.has(`${from} ${to}`)
   }
-  partition(from: string, to: string, cut: boolean): void {
+  setPartitioned(from: string, to: string, cut: boolean): void {
     if (cut) this.#cuts.add(`${from} ${to}`)
     else this.#cuts.delete(`${from} ${to}`)
   }

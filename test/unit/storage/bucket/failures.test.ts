@@ -75,7 +75,7 @@ it('away from the start: all that is not here is missing, at once', async () => 
 it('away later: the blocks that it has are missing, and further queries do not wait', async () => {
   const { clock, read, network, history } = await world()
   await Promise.all([history.list(), clock.advance(1_000)])
-  network.partition('here', 's3:9000', true)
+  network.setPartitioned('here', 's3:9000', true)
   const first = await answered(clock, read())
   expect(first.missing).toEqual([expect.stringMatching(/^0-99 cannot read s3:\/\/blocks\/.*\/index: /)])
   expect(first.tookMs).toBeLessThan(20_000)
