@@ -33,7 +33,7 @@ export class BackloggedNodes {
     return this.#nodes.has(node) && !this.#node.isPartitioned
   }
 
-  hear({ number, isBacklogged }: Pick<Heartbeat, 'number' | 'isBacklogged'>): void {
+  noteHeartbeat({ number, isBacklogged }: Pick<Heartbeat, 'number' | 'isBacklogged'>): void {
     if (number === this.#node.number) return
     if (isBacklogged === true) this.#nodes.add(number)
     else this.#nodes.delete(number)

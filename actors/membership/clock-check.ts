@@ -71,7 +71,7 @@ export class ClockCheck {
     return Math.abs(this.#ownOffsetMs - this.#lastOwnOffsetMs) > toleranceMs
   }
 
-  hear(reading: ClockReading): void {
+  noteHeartbeat(reading: ClockReading): void {
     if (reading.number === this.#own) {
       this.#delayMs = Math.max(0, this.#clock.nowMs() - reading.wallMs)
       return

@@ -28,7 +28,7 @@ export class FullNodes {
   }
 
   /** Notes what another node says of itself: in a heartbeat, or without NATS in a poll. */
-  hear(node: NodeId, isFull: boolean): void {
+  setFull(node: NodeId, isFull: boolean): void {
     if (node === this.#own) return
     if (isFull) this.#nodes.add(node)
     else this.#nodes.delete(node)

@@ -35,9 +35,9 @@ export class Liveness {
     this.clocks = new ClockCheck(clock, own)
   }
 
-  hear(heartbeat: Heartbeat): void {
+  noteHeartbeat(heartbeat: Heartbeat): void {
     const nowMs = this.#clock.monotonicMs()
-    this.clocks.hear(heartbeat)
+    this.clocks.noteHeartbeat(heartbeat)
     if (heartbeat.number === this.#own && this.isPartitioned) {
       this.#listeningSinceMs = nowMs
       this.#partitionedSinceMs = null

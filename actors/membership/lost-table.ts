@@ -56,7 +56,7 @@ export class LostTable {
     this.#lostSinceMs = clock.monotonicMs()
   }
 
-  hear(node: NodeId): void {
+  noteHeartbeat(node: NodeId): void {
     this.#heard.set(node, this.#clock.monotonicMs())
   }
 

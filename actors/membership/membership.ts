@@ -148,7 +148,7 @@ export interface Membership {
   /** Tells whether this node's wall clock disagrees with those of the other nodes. */
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** The nodes that have no disk space for samples, and leave their work to others. */
-  readonly fullNodes: Pick<FullNodes, 'has' | 'hear'>
+  readonly fullNodes: Pick<FullNodes, 'has' | 'setFull'>
   /** The nodes whose new samples wait behind their spool, and that leave their work to others. */
   readonly backloggedNodes: Pick<BackloggedNodes, 'has' | 'confirmOwn'>
   /**

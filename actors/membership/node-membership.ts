@@ -541,23 +541,23 @@ export class NodeMembership implements Membership {
   #onHeartbeat(heartbeat: Heartbeat): void {
     // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for
     // liveness.
-    if (this.#localTable.isMissing) return this.#lostTable.hear(heartbeat.number)
+    if (this.#localTable.isMissing) return this.#lostTable.noteHeartbeat(heartbeat.number)
 
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
     if (epoch !== undefined && epoch < this.#epochInTable(number)) return
 
-    this.fullNodes.hear(number, heartbeat.isFull === true)
+    this.fullNodes.setFull(number, heartbeat.isFull === true)
     // The assigner also passes the heartbeat to `#liveness`
-    this.#assigner.hear(heartbeat)
-    this.#slowNodes.hear(heartbeat)
+    this.#assigner.noteHeartbeat(heartbeat)
+    this.#slowNodes.noteHeartbeat(heartbeat)
 
     // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
     if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
       this.#lifeCycle.send({ type: 'admitted' })
 
-    this.#unreachedNodes.hear(number)
+    this.#unreachedNodes.forgetFailures(number)
     this.#warnings.checkSkew(number, this.clocks.skewMs(number))
   }
 

@@ -21,7 +21,7 @@ export class RoundTrips {
     this.#clock = clock
   }
 
-  hear(node: NodeId, { sentMs, echo }: LatencyReport): void {
+  noteReport(node: NodeId, { sentMs, echo }: LatencyReport): void {
     const atMs = this.#clock.monotonicMs()
     this.#offsetsMs.set(node, sentMs - atMs)
     // An echo from the future is meant for an earlier process of this node.

@@ -68,9 +68,9 @@ export class SlowNodes {
     return this.#declaredSlowPart === 'disk' || (this.#syncMs() ?? 0) > slowSyncMs
   }
 
-  hear({ number, latency }: Heartbeat): void {
+  noteHeartbeat({ number, latency }: Heartbeat): void {
     this.#reports.set(number, latency)
-    if (latency !== undefined) this.#roundTrips.hear(number, latency)
+    if (latency !== undefined) this.#roundTrips.noteReport(number, latency)
   }
 
   /** Makes the field `latency` of the next heartbeat. */

@@ -42,7 +42,7 @@ export class UnreachedNodes {
   }
 
   /** Forgets a node's failures, for example because its heartbeat has arrived. */
-  hear(node: NodeId): void {
+  forgetFailures(node: NodeId): void {
     this.#failingSinceMs.delete(node)
     this.#down.delete(node)
   }
@@ -72,7 +72,7 @@ export class UnreachedNodes {
     for (const { number, name } of nodes) {
       const failingSinceMs = this.#failingSinceMs.get(number)
       // Members that are connected to NATS take over the work of dead nodes, so no failure counts here then
-      if (connectedToNats > 0 || !unresponsive.includes(number)) this.hear(number)
+      if (connectedToNats > 0 || !unresponsive.includes(number)) this.forgetFailures(number)
       else if (failingSinceMs === undefined) this.#failingSinceMs.set(number, startMs)
       else if (mayTakeOver && this.#clock.monotonicMs() - failingSinceMs > unresponsiveMs) this.#markDown(number, name)
     }

@@ -106,7 +106,7 @@ export class WorkAssigner {
   }
 
   /** Passes a heartbeat to `Liveness`, and moves work if the sender has restarted or reloaded its configuration. */
-  hear(heartbeat: Heartbeat): void {
+  noteHeartbeat(heartbeat: Heartbeat): void {
     const { number, costs } = heartbeat
     if (costs !== undefined) this.#noteCosts(costs)
 
@@ -114,8 +114,8 @@ export class WorkAssigner {
     const previousChecksum = this.nodes.configurationOf(number)
     const lastWorkedMs = this.#liveness.lastWorkedWallMs(number)
 
-    this.#liveness.hear(heartbeat)
-    this.#deps.backlogged.hear(heartbeat)
+    this.#liveness.noteHeartbeat(heartbeat)
+    this.#deps.backlogged.noteHeartbeat(heartbeat)
 
     // A starting process has no configuration yet, and sends an empty checksum
     const hasRestarted = previousChecksum !== '' && this.nodes.configurationOf(number) === ''

@@ -25,7 +25,7 @@ export type WorkingNodesDependencies = Readonly<{
   /** The nodes that have no disk space for samples. */
   full: Pick<FullNodes, 'has'>
   /** The nodes whose new samples wait behind their spool. */
-  backlogged: Pick<BackloggedNodes, 'has' | 'hear' | 'poll'>
+  backlogged: Pick<BackloggedNodes, 'has' | 'noteHeartbeat' | 'poll'>
 }>
 
 export type IdleReason = Absence | 'backlogged'

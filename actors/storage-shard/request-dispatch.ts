@@ -68,10 +68,10 @@ export class RequestDispatcher {
 
   /**
    * Starts a request, or queues it behind others.
-   * @param isBusy whether another request runs, further up the call stack.
+   * @param state `busy` if another request runs, further up the call stack.
    */
-  take(request: WorkerRequest, isBusy: boolean): void {
-    if (!isBusy && this.#waiting.length === 0) return this.#beginNow(request)
+  take(request: WorkerRequest, state: 'busy' | 'idle'): void {
+    if (state === 'idle' && this.#waiting.length === 0) return this.#beginNow(request)
     this.#waiting.splice(this.#queuePositionOf(request), 0, request)
     if (this.#waiting.length === 1) this.#nextTurn(this.#beginNext)
   }
@@ -128,7 +128,7 @@ export class RequestDispatcher {
       // loss.
       const isNewDamage = damage.note(thrown) && damage.found > damageBefore
       if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
-        this.take(request, true)
+        this.take(request, 'busy')
       else this.#fail(request, thrown)
     }
 

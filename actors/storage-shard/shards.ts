@@ -120,7 +120,7 @@ export class WorkerShards {
     }
   }
 
-  hear(message: ShardMessage): void {
+  onMessage(message: ShardMessage): void {
     const { snapshots, deletions, cuts, send } = this.#deps
     switch (message.kind) {
       case 'records':

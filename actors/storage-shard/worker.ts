@@ -176,7 +176,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     memory,
     takeMessages: () => {
       try {
-        for (let message = port.take(); message !== undefined; message = port.take()) hear(message as ToWorker, true)
+        for (let message = port.take(); message !== undefined; message = port.take())
+          receive(message as ToWorker, 'busy')
       } catch (thrown) {
         fail(thrown)
       }
@@ -204,16 +205,16 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     throw thrown
   }
 
-  /** @param isBusy whether a request runs further up the call stack. */
-  const hear = (message: ToWorker, isBusy: boolean): void => {
+  /** @param state `busy` if a request runs further up the call stack. */
+  const receive = (message: ToWorker, state: 'busy' | 'idle'): void => {
     if (hasFailed) return
     // Queries that fix their view of the head from now on must see these records
     if (message.kind === 'records') head.views.advance()
     queryPool.setHeadBytes(setup.worker, headBytes(head))
-    if (message.kind === 'request') dispatcher.take(message, isBusy)
-    else openShards.hear(message)
+    if (message.kind === 'request') dispatcher.take(message, state)
+    else openShards.onMessage(message)
   }
-  port.onMessage((message) => hear(message as ToWorker, false))
+  port.onMessage((message) => receive(message as ToWorker, 'idle'))
 }
 
 function lateHistogram(metrics: MetricsRegistry): HistogramMetric {

@@ -80,7 +80,7 @@ export class DiskSpace {
   }
 
   /** The fraction of a node's retention limit that this size takes; 0 if it has no limit. */
-  fill(node: NodeId, bytes: number): number {
+  fractionOfLimit(node: NodeId, bytes: number): number {
     return bytes / (this.#reports.get(node)?.report.limitBytes || Infinity)
   }
 

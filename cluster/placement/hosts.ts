@@ -69,7 +69,7 @@ export class Hosts {
    */
   fillOf(node: NodeId, added?: ShardId): number {
     const addedBytes = added === undefined ? 0 : this.#space.finalSizeOf(node, added)
-    return this.#space.fill(node, (this.#loads.get(node)?.finalBytes ?? 0) + addedBytes)
+    return this.#space.fractionOfLimit(node, (this.#loads.get(node)?.finalBytes ?? 0) + addedBytes)
   }
 
   /**

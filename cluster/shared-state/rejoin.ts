@@ -111,7 +111,7 @@ export class Rejoin {
   }
 
   /** To be called when another node asks for an exchange of state. */
-  async hear(node: NodeId): Promise<void> {
+  async onExchangeRequest(node: NodeId): Promise<void> {
     const { clock, requestUptime } = this.#deps
     this.#contactMs = clock.monotonicMs()
     // In doubt, the node was working all the time

@@ -19,7 +19,7 @@ export async function findOthers(membership: Membership, peers: Peers): Promise<
   )
 
   for (const { table } of views) if (table !== null) membership.learn(decodeTable(table))
-  for (const { node, isFull } of views) membership.fullNodes.hear(node, isFull === true)
+  for (const { node, isFull } of views) membership.fullNodes.setFull(node, isFull === true)
 
   return {
     connectedToNats: views.filter(({ isCutOff }) => !isCutOff).length,

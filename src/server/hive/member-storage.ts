@@ -421,7 +421,7 @@ export class MemberStorage implements HivePart {
       },
       serve: (handler) =>
         void (this.#gossipHandlers[kind] = async (request) => {
-          await this.#rejoin.hear(request.from)
+          await this.#rejoin.onExchangeRequest(request.from)
           this.#rejoin.requireSharing()
           return handler(request)
         }),

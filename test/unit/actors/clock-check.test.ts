@@ -6,7 +6,7 @@ it('tells a clock that is wrong from heartbeats that were held back', async () =
   const clock = simulatedClock(1_000_000)
   const clocks = new ClockCheck(clock, 1)
   const heartbeat = (lateMs: number, skewMs = 0): void =>
-    clocks.hear({ number: 2, trustedMs: 0, wallMs: clock.nowMs() - lateMs + skewMs })
+    clocks.noteHeartbeat({ number: 2, trustedMs: 0, wallMs: clock.nowMs() - lateMs + skewMs })
   for (let i = 0; i < 40; i++) {
     heartbeat(5)
     await clock.advance(1000)
@@ -35,7 +35,7 @@ it('knows that its own clock is wrong when two others agree', async () => {
   const hear = async (...numbers: readonly number[]): Promise<boolean> => {
     for (let i = 0; i < 6; i++) {
       for (const number of [1, ...numbers])
-        clocks.hear({ number, trustedMs: 0, wallMs: clock.nowMs() + (number === 1 ? setMs : 0) })
+        clocks.noteHeartbeat({ number, trustedMs: 0, wallMs: clock.nowMs() + (number === 1 ? setMs : 0) })
       await clock.advance(1000)
     }
     return clocks.problem !== null
@@ -63,7 +63,7 @@ function hiveOfClocks(count: number) {
     for (let i = 0; i < seconds; i++) {
       await clock.advance(1000)
       for (const reading of live.map((one) => one.read()))
-        for (const one of live) one.hear({ ...reading, wallMs: reading.wallMs - delayMs })
+        for (const one of live) one.noteHeartbeat({ ...reading, wallMs: reading.wallMs - delayMs })
     }
     return nodes.flatMap(({ problem }, node) => (problem === null ? [] : [node]))
   }

@@ -31,9 +31,9 @@ it.each([
     memory: new ThreadMemory(pool),
     send: () => {},
     damage: { found: 0 },
-    takeMessages: () => port.splice(0).forEach((request) => dispatcher.take(request, true)),
+    takeMessages: () => port.splice(0).forEach((request) => dispatcher.take(request, 'busy')),
   })
-  while (port.length > 0) dispatcher.take(port.shift(), false)
+  while (port.length > 0) dispatcher.take(port.shift(), 'idle')
   while (turns.length > 0) turns.shift()()
   expect(order.join(' ')).toBe(wanted)
 })

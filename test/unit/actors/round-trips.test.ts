@@ -12,12 +12,12 @@ it('counts neither the wait for the next heartbeat nor the difference between cl
   const heartbeat = own.report([2])
   expect(heartbeat.echo).toBeUndefined()
   await clock.advance(30)
-  peer.hear(1, heartbeat)
+  peer.noteReport(1, heartbeat)
 
   await clock.advance(500)
   const echoing = peer.report([1])
   await clock.advance(20)
-  own.hear(2, echoing)
+  own.noteReport(2, echoing)
 
   await clock.advance(9_999)
   expect(own.medianMs).toBe(50)
@@ -32,7 +32,8 @@ it.each([
   { name: 'ignores an echo for an earlier process', echoed: 1, tripsMs: [-1], medianMs: undefined },
 ])('the median $name', ({ echoed, tripsMs, medianMs }) => {
   const own = new RoundTrips(1, { monotonicMs: () => 1_000 })
-  for (const [i, ms] of tripsMs.entries()) own.hear(i + 2, { sentMs: 0, echo: { node: echoed, sentMs: 1_000 - ms } })
+  for (const [i, ms] of tripsMs.entries())
+    own.noteReport(i + 2, { sentMs: 0, echo: { node: echoed, sentMs: 1_000 - ms } })
 
   expect(own.medianMs).toBe(medianMs)
 })
@@ -42,7 +43,7 @@ it('gives each node one echo a second, from each peer in turn', async () => {
   const echoedBy = (number) => {
     const peers = [1, 2, 3].filter((other) => other !== number)
     const trips = new RoundTrips(number, clock)
-    for (const peer of peers) trips.hear(peer, { sentMs: 0 })
+    for (const peer of peers) trips.noteReport(peer, { sentMs: 0 })
     return trips.report(peers).echo.node
   }
 

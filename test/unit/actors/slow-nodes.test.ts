@@ -19,7 +19,7 @@ function hiveOf(syncsMs) {
   function exchangeHeartbeats() {
     for (const { number, detector, isOlderRelease } of nodes) {
       const latency = isOlderRelease ? undefined : detector.report()
-      for (const receiver of nodes) receiver.detector.hear({ number, latency })
+      for (const receiver of nodes) receiver.detector.noteHeartbeat({ number, latency })
     }
   }
 
