@@ -370,7 +370,7 @@ async function startParts(
   return {
     deleting,
     async repair() {
-      await repair.run(true)
+      await repair.run({ isUrgent: true })
       await shared.list().catch(() => {})
       // One node downloads the blocks for the whole hive
       return [

@@ -88,7 +88,7 @@ export class BulkClient {
       if (node === null) this.#report(`${name} does not serve after a restart`)
       else
         for (const round of [acked[this.#rng.below(acked.length)]!, acked.at(-1)!])
-          await world.run(this.#query(node, round, true))
+          await world.run(this.#query(node, round, { isHealthy: true }))
     }
   }
 
@@ -177,7 +177,7 @@ export class BulkClient {
       const node = nodes[this.#rng.below(nodes.length)]
       const round = this.#rounds.findLast(({ isReadable }) => isReadable)
       if (node !== undefined && round !== undefined)
-        await Promise.race([this.#query(node, round, false), clock.sleep(timeoutMs)])
+        await Promise.race([this.#query(node, round, { isHealthy: false }), clock.sleep(timeoutMs)])
     }
   }
 
@@ -185,7 +185,7 @@ export class BulkClient {
    * Compares sums by selectors with those of the written samples.
    * @param isHealthy the node must respond, and without a warning about missing samples.
    */
-  async #query(node: HiveNode, round: Round, isHealthy: boolean): Promise<void> {
+  async #query(node: HiveNode, round: Round, { isHealthy }: Readonly<{ isHealthy: boolean }>): Promise<void> {
     const samples = this.#samplesOf(round)
     const group = `${this.#rng.below(groups)}`
     const id = `${1 + 10 * this.#rng.below(this.#sizes.series / 10 - 1)}`

@@ -231,7 +231,7 @@ export class HiveWorld {
    * @param ended called in between, if the shutdown was in order.
    * @param isWiped whether it starts with an empty disk.
    */
-  async restartNode(name: string, ended: () => void, isWiped = false): Promise<void> {
+  async restartNode(name: string, ended: () => void, { isWiped = false } = {}): Promise<void> {
     if (!(await this.stopNode(name, ended))) return
     if (isWiped) this.replaceDisk(name, simulatedDisk(this.#rng.fork()))
     this.startNode(name)

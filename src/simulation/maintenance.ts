@@ -30,7 +30,7 @@ export function replaceNodes(world: HiveWorld): () => void {
     )
       return
     await node.membership.leave()
-    await world.restartNode(name, () => {}, true)
+    await world.restartNode(name, () => {}, { isWiped: true })
   }
   const run = async (): Promise<void> => {
     for (let i = 0; !isOver; i++) {

@@ -485,7 +485,7 @@ export class Execution<E> {
         variadic: method.variadic ?? false,
         call: (given) => method.call(receiver, given),
       }
-      return this.#invoke(dot, bound, false, node, name, args, final)
+      return this.#invoke(dot, bound, { isBuiltin: false }, node, name, args, final)
     }
     const hasArguments = args.length > 1 || final !== missing
     if ((receiver instanceof StructValue || receiver instanceof PrintedValue) && receiver.fields.has(name)) {
@@ -512,14 +512,14 @@ export class Execution<E> {
     const own = this.#functions.get(node.name)
     const found = own ?? builtins.get(node.name)
     if (found === undefined) return this.#fail(`${quote(node.name)} is not a defined function`)
-    return this.#invoke(dot, found as TemplateFunction<E>, own === undefined, at, node.name, args, final)
+    return this.#invoke(dot, found as TemplateFunction<E>, { isBuiltin: own === undefined }, at, node.name, args, final)
   }
 
   /** @param words the function and its arguments, or nothing. */
   #invoke(
     dot: unknown,
     fn: TemplateFunction<E>,
-    isBuiltin: boolean,
+    { isBuiltin }: Readonly<{ isBuiltin: boolean }>,
     at: Node,
     name: string,
     words: readonly Operand[],

@@ -45,8 +45,8 @@ export interface CompiledMatcher {
  */
 export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const { name, kind, value } = matcher
-  if (kind === '=') return new ReadyMatcher(matcher, (text) => text === value, [value], value, false)
-  if (kind === '!=') return new ReadyMatcher(matcher, (text) => text !== value, [value], value, false)
+  if (kind === '=') return new ReadyMatcher(matcher, (text) => text === value, [value], value, { isAllMatch: false })
+  if (kind === '!=') return new ReadyMatcher(matcher, (text) => text !== value, [value], value, { isAllMatch: false })
 
   const key = kind + keyPart(name) + '\xff' + value
   const known = compiledCache.get(key)
@@ -128,7 +128,7 @@ class ReadyMatcher implements CompiledMatcher {
     matches: Test,
     setMatches: readonly string[] | null,
     prefix: string,
-    isAllMatch: boolean,
+    { isAllMatch }: Readonly<{ isAllMatch: boolean }>,
   ) {
     this.name = matcher.name
     this.kind = matcher.kind
@@ -148,7 +148,7 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
   // The arguments describe the pattern itself: its test, its finite set of values, their prefix, and whether it matches
   // everything. `!~` is applied here.
   const ready = (test: Test, set: readonly string[] | null, prefix: string, all = false): CompiledMatcher =>
-    new ReadyMatcher(matcher, negative ? (text) => !test(text) : test, set, prefix, all && !negative)
+    new ReadyMatcher(matcher, negative ? (text) => !test(text) : test, set, prefix, { isAllMatch: all && !negative })
 
   const shape = regexShape(source)
   if (shape === null) {

@@ -71,7 +71,7 @@ export class BucketRepair {
   }
 
   /** Makes the attempts that are due, or all attempts if `isUrgent`. A failure is logged, and its loss remains. */
-  run(isUrgent: boolean): Promise<void> {
+  run({ isUrgent }: Readonly<{ isUrgent: boolean }>): Promise<void> {
     return this.#serial.run(async () => {
       if (this.#isStopped) return
       await this.#recordUploads().catch((thrown: unknown) => this.#warn(thrown))

@@ -222,13 +222,13 @@ export class ReplicaRepair {
     }
 
     // Withdraw an earlier verification first, because the repair may take long or fail
-    if (!(await this.#mayBeVerified(shard))) await this.#markVerified(shard, false)
+    if (!(await this.#mayBeVerified(shard))) await this.#markVerified(shard, { isVerified: false })
     await this.#repairLosses(shard)
     for (const node of this.#otherReplicasOf(shard)) await this.#compareAndRepair(shard, node)
 
     const isVerified =
       (await this.#mayBeVerified(shard)) && progress.isScrubbedForPlanner && replicas.movesOf(shard) === moves
-    await this.#markVerified(shard, isVerified)
+    await this.#markVerified(shard, { isVerified })
   }
 
   /**
@@ -259,7 +259,7 @@ export class ReplicaRepair {
    * Records in the table whether the replica is verified, if the planner is waiting to remove another replica of the
    * shard.
    */
-  async #markVerified(shard: ShardId, isVerified: boolean): Promise<void> {
+  async #markVerified(shard: ShardId, { isVerified }: Readonly<{ isVerified: boolean }>): Promise<void> {
     const { membership } = this.#deps
     const { number } = membership
     const changed = ({ verified, ...row }: TableRow): TableRow | null => {

@@ -235,7 +235,7 @@ export class BucketHive {
   async crash() {
     const { world, rng } = this
     const name = names[rng.below(names.length)]
-    if (!this.store.isAway && rng.chance(0.3)) await world.run(world.restartNode(name, () => {}, true))
+    if (!this.store.isAway && rng.chance(0.3)) await world.run(world.restartNode(name, () => {}, { isWiped: true }))
     else {
       world.crash(name)
       await world.clock.advance(rng.below(15_000))

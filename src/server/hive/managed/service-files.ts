@@ -114,7 +114,7 @@ export function readServiceFiles(base: string): ServiceFiles {
   const skipped: string[] = []
   let bytes = 0
 
-  const visit = (directory: string, isInSecretDirectory: boolean): void => {
+  const visit = (directory: string, { isInSecretDirectory }: Readonly<{ isInSecretDirectory: boolean }>): void => {
     const entries = ifUsable(() => readdirSync(join(base, directory), { withFileTypes: true }))
     if (entries === null) skipped.push(directory)
 
@@ -125,7 +125,7 @@ export function readServiceFiles(base: string): ServiceFiles {
       const linksIntoSecretDirectory = stat !== null && entry.isSymbolicLink() && !isReachableByAll(join(base, path))
       const isSecret = isInSecretDirectory || linksIntoSecretDirectory || ((stat?.mode ?? 0) & readableByAll) === 0
       if (entry.isDirectory()) {
-        visit(path, isSecret || ((stat?.mode ?? 0) & enterableByAll) === 0)
+        visit(path, { isInSecretDirectory: isSecret || ((stat?.mode ?? 0) & enterableByAll) === 0 })
         continue
       }
 
@@ -141,6 +141,6 @@ export function readServiceFiles(base: string): ServiceFiles {
     }
   }
 
-  visit('', false)
+  visit('', { isInSecretDirectory: false })
   return { files, skipped }
 }

@@ -51,7 +51,7 @@ export type UploadLoopDependencies = Readonly<{
   /** Keeps the deletions of the local storage and of the bucket equal. */
   deleting: Deleting
   /** Replaces damaged local blocks from the bucket. Unless `isUrgent`, it makes only the attempts that are due. */
-  repair: Readonly<{ run(isUrgent: boolean): Promise<void>; stop(): void }>
+  repair: Readonly<{ run(options: Readonly<{ isUrgent: boolean }>): Promise<void>; stop(): void }>
   /** Null on a single server. */
   hive: UploadingHive | null
   clock: Clock
@@ -152,7 +152,7 @@ export function startUploadLoop({
   const run = async (): Promise<void> => {
     isRunning = true
     const hasMore = !uploadJump.check() && !isClockDoubted() && (await upload())
-    void repair.run(false)
+    void repair.run({ isUrgent: false })
     // Compaction also applies the bucket's retention. It waits for the end of a backfill, so that it rewrites each
     // block only once.
     if (!retentionJump.check() && !hasMore) await compact()

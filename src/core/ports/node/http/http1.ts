@@ -186,7 +186,7 @@ export class Connection {
     } catch (thrown) {
       return this.fail(thrown as Error)
     }
-    this.#complete(this.#exchange, this.#reader!, false)
+    this.#complete(this.#exchange, this.#reader!, { usable: false })
   }
 
   /** Returns false to stop the socket's reading. */
@@ -207,11 +207,15 @@ export class Connection {
     }
 
     // The connection is reusable only without surplus bytes of the response
-    if (reader.done) this.#complete(exchange, reader, reader.keepAlive && taken === length)
+    if (reader.done) this.#complete(exchange, reader, { usable: reader.keepAlive && taken === length })
     return true
   }
 
-  #complete(exchange: Exchange, { status, headers, body, packed }: ResponseReader, usable: boolean): void {
+  #complete(
+    exchange: Exchange,
+    { status, headers, body, packed }: ResponseReader,
+    { usable }: Readonly<{ usable: boolean }>,
+  ): void {
     this.#exchange = null
     this.#reader = null
     this.#hasResponded = true

@@ -11,7 +11,11 @@ import { useForm } from '../../browser/drafts.ts'
 const offeredMax = 500
 
 /** Suggestions for label names, or for the values of a label. The variable's `fixed` filters narrow them. */
-function useSuggestions(path: string, isWanted: boolean, { fixed = [] }: VariableData): readonly string[] {
+function useSuggestions(
+  path: string,
+  { isWanted }: Readonly<{ isWanted: boolean }>,
+  { fixed = [] }: VariableData,
+): readonly string[] {
   return (
     useApi<readonly string[]>(isWanted ? path : '', {
       limit: String(offeredMax),
@@ -28,10 +32,10 @@ export function FilterForm({ variable, add }: Readonly<{ variable: VariableData;
     value: '',
   })
 
-  const labels = useSuggestions('api/v1/labels', true, variable)
+  const labels = useSuggestions('api/v1/labels', { isWanted: true }, variable)
   const values = useSuggestions(
     `api/v1/label/${encodeURIComponent(wanted.label)}/values`,
-    labels.includes(wanted.label),
+    { isWanted: labels.includes(wanted.label) },
     variable,
   )
   const preferredLabels = variable.options.map(({ value }) => value)
