@@ -40,7 +40,7 @@ it.skipIf(process.env['BENCH'] !== '1')(
   async () => {
     const { path: from, remove } = temporaryDirectory()
     onTestFinished(remove)
-    writeWeeks(from, { nodes: 4, blocks: 4, endMs, pack: (chunks) => joinChunks(chunks, { packAll: true }) })
+    writeWeeks(from, { nodes: 4, blocks: 4, endMs, pack: (chunks) => joinChunks(chunks, 'pack all') })
 
     const start = async (...flags) => {
       const options = { from, flags: ['--storage.tsdb.retention.time=60d', ...flags] }

@@ -114,7 +114,7 @@ it.skipIf(missingPrograms(prometheus3))('Prometheus 3 reads blocks with XOR2 chu
   const { dataDirectory } = newHome()
   const packed = rows.map((row) => ({
     ...row,
-    chunks: joinChunks(xorChunks(row.samples), { packAll: true, floats: 'xor2' }),
+    chunks: joinChunks(xorChunks(row.samples), 'pack all', 'xor2'),
   }))
   expect(packed[0]!.chunks[0]!.encoding).toBe(chunkEncoding.xor2)
   writeBlock(disk, dataDirectory, packed)

@@ -173,7 +173,7 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
     const plain = write('plain', series('m', xorChunks))
     const packed = write(
       'packed',
-      series('m', (samples) => joinChunks(xorChunks(samples), { perChunk: 120, packAll: true })),
+      series('m', (samples) => joinChunks(xorChunks(samples), 'pack all', 'xor', 120)),
     )
     const dump = theirDump(packed.path)
     expect(dump.length).toBe(2800)

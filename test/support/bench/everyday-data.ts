@@ -84,9 +84,7 @@ const allSeries = (jobs) =>
 
 /** Promhive joins the chunks of two hours when it cuts a block, and again when it compacts. */
 function joined(chunks) {
-  return joinChunks(
-    chunks.flatMap((_, i) => (i % 2 === 0 ? joinChunks(chunks.slice(i, i + 2), { packAll: true }) : [])),
-  )
+  return joinChunks(chunks.flatMap((_, i) => (i % 2 === 0 ? joinChunks(chunks.slice(i, i + 2), 'pack all') : [])))
 }
 
 /** @param isPromhive writes a block for each shard, with joined chunks. */

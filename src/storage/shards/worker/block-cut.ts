@@ -82,7 +82,7 @@ export class BlockCut {
 
   /** Joins chunks into full ones, encoded as compactly as possible, for a block. */
   #packed(head: Head, chunks: readonly ChunkData[]): ChunkData[] {
-    return joinChunks(chunks, { perChunk: head.options.samplesPerChunk, packAll: true, floats: this.floats })
+    return joinChunks(chunks, 'pack all', this.floats, head.options.samplesPerChunk)
   }
 
   /** Like `#packed`, but also adds the start times, which the head stores outside its chunks. */

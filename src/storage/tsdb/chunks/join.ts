@@ -26,28 +26,24 @@ const chunkSamplesMax = 0xffff
 
 const columns = new SampleColumns()
 
-type JoinOptions = Readonly<{
-  /** Number of samples in a full chunk of the input. */
-  perChunk?: number | undefined
-  /**
-   * Also packs chunks that have no neighbour to join. Times of their first and last samples must then be exact, as
-   * those of the head are.
-   */
-  packAll?: boolean
-  /** Encoding of packed chunks. */
-  floats?: FloatEncoding | undefined
-  /** The largest size of the chunks that become one. */
-  bytesMax?: number | undefined
-}>
-
 /**
  * Joins chunks that are sorted by time and do not overlap. Neighbours with floats become one chunk, within limits of
  * samples and bytes, and are packed (xor-pack.ts). Chunks with start times or histograms stay as they are. The result
  * depends only on the chunks. Throws DECODE if a chunk is damaged.
+ * @param packing `pack all` also packs chunks that have no neighbour to join. Times of their first and last samples
+ *   must then be exact, as those of the head are.
+ * @param floats encoding of packed chunks.
+ * @param perChunk number of samples in a full chunk of the input.
+ * @param bytesMax the largest size of the chunks that become one.
  */
-export function joinChunks(chunks: readonly ChunkData[], options: JoinOptions = {}): ChunkData[] {
-  const { perChunk = samplesPerChunk, packAll = false, floats = 'xor' } = options
-  const { bytesMax = packAll ? packedBytesMax : joinedBytesMax } = options
+export function joinChunks(
+  chunks: readonly ChunkData[],
+  packing: 'pack joined' | 'pack all' = 'pack joined',
+  floats: FloatEncoding = 'xor',
+  perChunk = samplesPerChunk,
+  bytesMax = packing === 'pack all' ? packedBytesMax : joinedBytesMax,
+): ChunkData[] {
+  const packAll = packing === 'pack all'
   const samplesMax = Math.min(chunkSamplesMax, perChunk * chunksPerJoin)
   const out: ChunkData[] = []
   for (let i = 0; i < chunks.length;) {

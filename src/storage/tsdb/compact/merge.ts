@@ -12,7 +12,7 @@ import { byPrecedence, mergedFormat, type BlockMeta, type BlockShard } from '../
 import type { BlockReader } from '../block/reader.ts'
 import { compactedUlid } from '../block/ulid.ts'
 import type { BlockDescriptionToWrite } from '../block/writer.ts'
-import type { ChunkData } from '../chunks/encode.ts'
+import { samplesPerChunk, type ChunkData } from '../chunks/encode.ts'
 import { joinChunks, type FloatEncoding } from '../chunks/join.ts'
 import { mergeChunks, withoutDeleted } from './merge-chunks.ts'
 import { mergedDescription } from './plan.ts'
@@ -54,7 +54,8 @@ export function* compactBlocks(
       // The dense encoding joins chunks itself
       yield {
         labels,
-        chunks: format === 'dense' ? chunks : joinChunks(chunks, { floats, bytesMax: joinedBytesMax }),
+        chunks:
+          format === 'dense' ? chunks : joinChunks(chunks, 'pack joined', floats, samplesPerChunk, joinedBytesMax),
       }
   }
   // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to

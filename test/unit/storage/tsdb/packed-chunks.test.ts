@@ -80,21 +80,21 @@ describe('joined chunks', () => {
   ]
   it('large ones are left alone, or joined up to four kibibytes if they are packed anyway', () => {
     const chunks = [0, 1, 2, 3, 4].map((k) => chunk(k * 120, 120, noise))
-    const countsOf = (packAll: boolean): number[] =>
-      joinChunks(chunks, { perChunk: 240, packAll }).map(({ bytes }) => chunkSampleCount(bytes))
-    expect([countsOf(false), countsOf(true)]).toEqual([[120, 120, 120, 120, 120], [480, 120]]) // prettier-ignore
+    const countsOf = (packing: 'pack joined' | 'pack all'): number[] =>
+      joinChunks(chunks, packing, 'xor', 240).map(({ bytes }) => chunkSampleCount(bytes))
+    expect([countsOf('pack joined'), countsOf('pack all')]).toEqual([[120, 120, 120, 120, 120], [480, 120]]) // prettier-ignore
   })
 
   it.each(rows)('%s', (_, chunks, perChunk, counts) => {
-    for (const packAll of [false, true]) {
-      const joined = joinChunks(chunks, { perChunk, packAll })
+    for (const packing of ['pack joined', 'pack all'] as const) {
+      const joined = joinChunks(chunks, packing, 'xor', perChunk)
       expect(joined.map(({ bytes }) => chunkSampleCount(bytes))).toEqual(counts)
       const plain = (list: ChunkData[]): ChunkData[] =>
         list.filter(({ bytes, encoding }) => bytes.length > 2 && encoding === chunkEncoding.xor)
       expect(samplesOf(plain(joined))).toEqual(samplesOf(plain(chunks)))
       for (const one of plain(joined)) {
         const { times, bits } = samplesOf([one])
-        if (packAll) expect(one.bytes).toEqual(packXor(times, bits, 0, times.length))
+        if (packing === 'pack all') expect(one.bytes).toEqual(packXor(times, bits, 0, times.length))
         expect([one.minTime, one.maxTime]).toEqual([times[0], times.at(-1)])
       }
     }

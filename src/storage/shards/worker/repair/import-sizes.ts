@@ -104,7 +104,10 @@ function* mergedBytes(
       description.maxTime,
       seriesOf(state, { id, modulus }),
     )) {
-      writer.add(labels, parts.length === 1 ? chunks : joinChunks(chunks, { floats: compaction.options.floatEncoding }))
+      writer.add(
+        labels,
+        parts.length === 1 ? chunks : joinChunks(chunks, 'pack joined', compaction.options.floatEncoding),
+      )
       if (++series % seriesPerStep === 0) yield
     }
     if ((yield* writer.finishing(() => description)) === null) return 0
