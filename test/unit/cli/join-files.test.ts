@@ -7,6 +7,7 @@ import { fetchFiles } from '../../../src/cli/join/member-files.ts'
 import { flagsOf, inheritedWords, withArguments } from '../../../src/cli/join/service-flags.ts'
 import { namedPaths } from '../../../src/config/node/named-paths.ts'
 import { readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
+import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
 import { ServerHome } from '../../support/server.ts'
 
 function directoryWith(files: Record<string, string>): string {

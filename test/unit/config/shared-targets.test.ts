@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { TargetFiles } from '../../../src/cli/add/target-files.ts'
 import { SharedTargets } from '../../../src/config/node/shared-targets.ts'
+import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
 import { ServerHome } from '../../support/server.ts'
 
 function directoryWith(files: Record<string, string>): string {
