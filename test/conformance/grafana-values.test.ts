@@ -129,7 +129,7 @@ it.each(zones)('calculates dates in %s', (zone) => {
       text,
       now: new Date(now),
       isEnd,
-      ours: new Date(timeOf(text, now, isEnd)),
+      ours: new Date(timeOf(text, now, isEnd ? 'end' : 'start')),
       theirs: new Date(theirs.valueOf()),
     }
   })
