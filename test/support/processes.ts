@@ -13,7 +13,7 @@ process.on('exit', () => {
 })
 
 /** For NODE_OPTIONS, together with PROMHIVE_CYCLE_WORKERS_MS. */
-export const cyclingWorkers = `--import=${new URL('./cycling-workers.ts', import.meta.url).href}`
+export const cyclingWorkers = `--import=${new URL('./storage/cycling-workers.ts', import.meta.url).href}`
 
 export class Process {
   readonly #child: ChildProcess

@@ -47,7 +47,7 @@ import type { HistoryOverview } from '../../../protocols/http/history-responses.
 import { storageSettings } from '../storage/node-storage.ts'
 import type { Storage } from '../storage/storage.ts'
 import { hiveSupports } from '../../../protocols/bus/older-members.ts'
-import { withSupportedOrigins } from './older-sample-origins.ts'
+import { withSupportedOrigins } from './receiving/older-sample-origins.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { incidentRoutes } from '../../web/api/prometheus/rules/incident-routes.ts'
 import type { Route } from '../../web/api/edge/routes.ts'
@@ -149,7 +149,7 @@ export class Server {
     this.#shared.notifications.add(notices.starting)
 
     if (this.#settings.flags['web.enable-otlp-receiver']) {
-      const { otlpReceiver } = await import('./otlp.ts')
+      const { otlpReceiver } = await import('./receiving/otlp.ts')
       this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
     }
 

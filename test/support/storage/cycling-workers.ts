@@ -3,7 +3,7 @@
 import { registerHooks } from 'node:module'
 
 const replaced = ['build-inputs.js', 'serve/workers.ts'].map(
-  (path) => new URL(`../../src/cli/${path}`, import.meta.url).href,
+  (path) => new URL(`../../../src/cli/${path}`, import.meta.url).href,
 )
 
 if (process.argv[2] === 'serve')

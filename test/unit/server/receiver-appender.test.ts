@@ -1,6 +1,6 @@
 // The appender of remote write and OTLP, before and after the storage is open.
 import { expect, it } from 'vitest'
-import { ReceiverAppender } from '../../../src/server/prometheus/receiver-appender.ts'
+import { ReceiverAppender } from '../../../src/server/prometheus/receiving/receiver-appender.ts'
 
 it('refuses samples until it is connected, and reports only the batches that it passes on', async () => {
   const appender = new ReceiverAppender()

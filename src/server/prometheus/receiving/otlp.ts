@@ -1,14 +1,14 @@
 // Receives OpenTelemetry metrics. Loaded only with --web.enable-otlp-receiver.
-import type { MetricsRegistry } from '../../core/base/metrics.ts'
-import type { Logger } from '../../core/base/logger.ts'
-import type { Appender } from '../../core/model/appender.ts'
-import type { Clock } from '../../core/ports/clock.ts'
-import type { Random } from '../../core/ports/random.ts'
-import type { OtlpOptions } from '../../../protocols/otlp/decoder.ts'
-import { OtlpReceiver } from '../../ingest/receiver/otlp.ts'
-import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
-import type { Loaded } from './configuration.ts'
-import type { Settings } from './settings.ts'
+import type { MetricsRegistry } from '../../../core/base/metrics.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Appender } from '../../../core/model/appender.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Random } from '../../../core/ports/random.ts'
+import type { OtlpOptions } from '../../../../protocols/otlp/decoder.ts'
+import { OtlpReceiver } from '../../../ingest/receiver/otlp.ts'
+import type { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
+import type { Loaded } from '../configuration.ts'
+import type { Settings } from '../settings.ts'
 
 export type OtlpDependencies = Readonly<{
   settings: Settings

@@ -1,9 +1,9 @@
 // What the receiver of remote write needs from the server to choose between the servers of an HA pair.
-import { hiveSupports } from '../../../protocols/bus/older-members.ts'
-import type { Clock } from '../../core/ports/clock.ts'
-import { pairElections } from '../../replication/writing/pair-elections.ts'
-import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
-import type { Hive } from '../hive/join.ts'
+import { hiveSupports } from '../../../../protocols/bus/older-members.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { pairElections } from '../../../replication/writing/pair-elections.ts'
+import type { ApiBackend } from '../../../web/api/prometheus/backend.ts'
+import type { Hive } from '../../hive/join.ts'
 
 /**
  * In a hive, this node serves the elections of the other nodes from now on.

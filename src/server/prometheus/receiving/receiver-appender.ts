@@ -1,6 +1,6 @@
 // The appender of remote write and OTLP. Their receivers start before the storage is open.
-import { PromhiveError } from '../../core/base/errors.ts'
-import type { Appender } from '../../core/model/appender.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Appender } from '../../../core/model/appender.ts'
 
 /** Until `connect` is called, all methods except `admit` throw UNAVAILABLE. */
 export class ReceiverAppender implements Appender {

@@ -6,8 +6,8 @@ import { TargetElection } from '../../../../src/ingest/ha-pairs/election/target-
 import { roleOfSample } from '../../../../src/ingest/ha-pairs/election/terms.ts'
 import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
-import { withSupportedOrigins } from '../../../../src/server/prometheus/older-sample-origins.ts'
-import { pairsBackend } from '../../../../src/server/prometheus/pairs-backend.ts'
+import { withSupportedOrigins } from '../../../../src/server/prometheus/receiving/older-sample-origins.ts'
+import { pairsBackend } from '../../../../src/server/prometheus/receiving/pairs-backend.ts'
 
 function claim(replica: string, times: number[], more = {}) {
   const probe = { rank: 1, times, values: times.map(() => 1) }

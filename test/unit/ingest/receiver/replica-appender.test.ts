@@ -8,7 +8,7 @@ import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
 import { taggedReplica, untagged } from '../../../../src/core/model/senders/replica-tag.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
-import { withSupportedOrigins } from '../../../../src/server/prometheus/older-sample-origins.ts'
+import { withSupportedOrigins } from '../../../../src/server/prometheus/receiving/older-sample-origins.ts'
 import { compressed, encodeV1, RecordingAppender } from '../../../support/remote-write.ts'
 
 function receiverOf(labels: string[]) {
