@@ -7,20 +7,27 @@
 // plugged in again, and would be the first thing to get through.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
-import type { Http, HttpClient } from '../../src/core/ports/http.ts'
+import type { Http, HttpClient, HttpRequest } from '../../src/core/ports/http.ts'
 import { asUnsent } from '../../src/core/ports/http-request.ts'
 import type { Mail } from '../../src/core/ports/mail.ts'
 import type { Rejoin } from './rejoin.ts'
 
+/** `beforeSend` must be awaited before anything is sent, which takes up to `waitMsMax`. */
+type Guard = Readonly<{ beforeSend: () => Promise<void>; waitMsMax: number }>
+
 type GuardedSend<T> = Readonly<{
   destination: string
-  /** @param beforeSend must be awaited before anything is sent, if it is given. */
-  send: (beforeSend?: () => Promise<void>) => Promise<T>
+  send: (guard?: Guard) => Promise<T>
   isDelivered: (result: T) => boolean
 }>
 
 const heldError = (): PromhiveError =>
   asUnsent(new PromhiveError('UNAVAILABLE', 'this node was cut off from the hive, and first checks its alerts'))
+
+/** The wait gets extra time. With a short timeout, each attempt would otherwise end in it while the others are dead. */
+function guarded(request: HttpRequest, { beforeSend, waitMsMax }: Guard): HttpRequest {
+  return { ...request, beforeSend, timeoutMs: request.timeoutMs + waitMsMax }
+}
 
 export class SendGuard {
   readonly #rejoin: Rejoin
@@ -40,7 +47,7 @@ export class SendGuard {
       request: (request) =>
         this.#send({
           destination: URL.parse(request.url)?.origin ?? '',
-          send: (beforeSend) => client.request(beforeSend === undefined ? request : { ...request, beforeSend }),
+          send: (guard) => client.request(guard === undefined ? request : guarded(request, guard)),
           isDelivered: ({ status }) => status < 500,
         }),
       close: () => client.close(),
@@ -53,8 +60,8 @@ export class SendGuard {
       send: (message, server, signal) =>
         this.#send({
           destination: `smtp://${server.host}:${server.port}`,
-          send: async (beforeSend) => {
-            await beforeSend?.()
+          send: async (guard) => {
+            await guard?.beforeSend()
             return mail.send(message, server, signal)
           },
           isDelivered: () => true,
@@ -81,7 +88,7 @@ export class SendGuard {
 
     deliveries.unsent.add(beforeSend)
     try {
-      const result = await send(beforeSend)
+      const result = await send({ beforeSend, waitMsMax: deliveries.peerWaitMs(destination, Infinity) })
       deliveries.note(destination, isDelivered(result) ? 'delivered' : 'refused')
       return result
     } catch (thrown) {

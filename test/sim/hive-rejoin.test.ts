@@ -3,6 +3,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { equals } from '../../src/core/model/matcher.ts'
 import { QueryService } from '../../src/storage/query/query-service.ts'
+import { Recheck } from '../../src/alerting/rules/recheck.ts'
 import { notifiedWithin, started } from '../support/paging/cases.ts'
 import { separateAlertmanager, type Site, type SiteOptions } from '../support/paging/site.ts'
 
@@ -190,4 +191,34 @@ it('pages for no healthy target if the one of two machines that has NATS is unpl
   site.world.nats.setCutOff('b', false)
   expect(unique(await site.pagesWithin(15))).toEqual(['Errors localhost firing'])
   expect(await site.pagesWithin(120)).toEqual([])
+})
+
+it('gives a separate Alertmanager the first alert of a rule that begins to fire during the check', async () => {
+  const names = ['A', 'B', 'C', 'D', 'E', 'F']
+  const atOnce = names.map((name) => ({ name, rules: [{ alert: name, expr: 'errors{instance="h1:80"} > 0' }] }))
+  const { site, states } = await hive({
+    isSeparate: true,
+    intervalMs: 3_000,
+    rules: { '/rules.yml': [groups[1], ...atOnce] },
+  })
+  const plugIn = unplug(site)
+  await site.pagesWithin(30)
+
+  const untilTimeout = (signal) => new Promise<void>((resolve) => signal.addEventListener('abort', resolve))
+  const slowCheck = vi.spyOn(Recheck.prototype, 'run').mockImplementation(untilTimeout)
+  onTestFinished(() => slowCheck.mockRestore())
+  plugIn(0)
+  await site.pagesWithin(5)
+  states['h1'] = 'errors'
+  expect(await site.pagesWithin(20)).toEqual(expect.arrayContaining(names.map((name) => `${name} h1 firing`)))
+})
+
+it('pages without any other node after the pager was down, although its timeout is short', async () => {
+  const { site, states } = await hive({ names: ['a', 'b'], pagerTimeoutMs: 2_000 })
+  unplug(site, remoteHosts)
+  states['localhost'] = 'errors'
+  expect(await site.pagesWithin(60)).toEqual([])
+
+  setCut(site, ['pager'], false)
+  expect(await site.pagesWithin(20)).toEqual(['Errors localhost firing'])
 })

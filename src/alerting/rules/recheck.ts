@@ -36,7 +36,7 @@ export type RecheckDependencies = Readonly<{
   intervalMs: number
 }>
 
-type CheckedRule = Readonly<{ group: RuleGroup; groupName: string; rule: Rule; address: RuleAddress }>
+type CheckedRule = Readonly<{ group: RuleGroup; groupName: string; rule: Rule; index: number; address: RuleAddress }>
 /** The keys of the alerts that a rule returns from the samples of the whole hive. */
 type Verdict = Readonly<{ atMs: number; found: ReadonlySet<string> }>
 
@@ -69,7 +69,7 @@ export class Recheck {
   /** Corrects the records, and sends all alerts that Alertmanagers may have missed. */
   correct(): void {
     const counts = { withdrawn: 0, restored: 0, uncheckedRules: this.#rules.length - this.#verdicts.size }
-    for (const checked of this.#rules) {
+    for (const checked of [...this.#rules, ...this.#laterRules()]) {
       const { before, after } = this.#correctRule(checked)
       const changed = after.filter(({ state }, i) => state !== before[i]!.state)
       counts.withdrawn += changed.filter(({ state }) => state === 'inactive').length
@@ -77,6 +77,14 @@ export class Recheck {
     }
     const level = counts.uncheckedRules > 0 ? 'warn' : 'info'
     this.#deps.environment.logger[level](counts, 'Alerts from the partition were checked against the hive')
+  }
+
+  /** The rules that got their first alert during the check. The hold has kept that from separate Alertmanagers. */
+  #laterRules(): CheckedRule[] {
+    const earlier = Map.groupBy(this.#rules, ({ group }) => group)
+    const isLater = ({ group, index }: CheckedRule): boolean =>
+      earlier.get(group)?.some((one) => one.index === index) !== true
+    return this.#deps.groups.flatMap((group) => this.#rulesWithAlerts(group)).filter(isLater)
   }
 
   #rulesWithAlerts(group: RuleGroup): CheckedRule[] {
@@ -93,7 +101,9 @@ export class Recheck {
 
     // Without `alertMemory`, these copies of the rules take nothing from the running ones
     const rules = finishSteps(openRules(group, { features: environment.features, flags: environment.flags }))
-    return rules.flatMap((rule, i) => (hasAlerts[i]! ? [{ group, groupName, rule, address: addresses[i]! }] : []))
+    return rules.flatMap((rule, index) =>
+      hasAlerts[index]! ? [{ group, groupName, rule, index, address: addresses[index]! }] : [],
+    )
   }
 
   async #queryAll(signal: AbortSignal): Promise<void> {

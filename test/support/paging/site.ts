@@ -16,7 +16,7 @@ export const unroutedLabels = { unrouted: 'yes' }
 export const heartbeatRule = { alert: 'Heartbeat', expr: 'vector(1)' }
 
 /** Each alert is a group of its own, so that a notification is about one alert. */
-const alertmanagerText = (groupIntervalMs: number) =>
+const alertmanagerText = (groupIntervalMs: number, pagerTimeoutMs = 0) =>
   JSON.stringify({
     route: {
       receiver: 'pager',
@@ -31,7 +31,7 @@ const alertmanagerText = (groupIntervalMs: number) =>
     },
     receivers: [
       { name: 'nobody' },
-      { name: 'pager', webhook_configs: [{ url: 'http://pager/' }] },
+      { name: 'pager', webhook_configs: [{ url: 'http://pager/', timeout: `${pagerTimeoutMs}ms` }] },
       { name: 'watchdog', webhook_configs: [{ url: 'http://watchdog/', send_resolved: false }] },
     ],
   })
@@ -46,6 +46,8 @@ export type SiteOptions = {
   /** Of scrapes and evaluations. Default: 15 s. */
   intervalMs?: number
   groupIntervalMs?: number
+  /** Of each attempt to notify. Default: none. */
+  pagerTimeoutMs?: number
   /** The exposition of each host at the moment of a scrape; null while the host is down. */
   hosts: Record<string, () => string | null>
   /** Further jobs, each with one host of its name. */
@@ -114,7 +116,7 @@ export class Site {
       isEmbedded: !isSeparate,
       configuration: (version) => this.#configurations[version],
       alertmanagerConfiguration: (host) =>
-        alertmanagerConfigurationOf(alertmanagerText(groupIntervalMs), [
+        alertmanagerConfigurationOf(alertmanagerText(groupIntervalMs, options.pagerTimeoutMs), [
           `--web.external-url=http://${host}`,
           '--cluster.listen-address=',
         ]),
