@@ -105,7 +105,11 @@ export class OwnWork implements WorkShare {
 
   mayRunElsewhere(item: WorkItem): boolean {
     if (item.job === ownMetricsJob || isPinned(this.#current, item)) return false
-    return this.isMoving(item) || this.#mayHaveMissedMove()
+    if (this.#ownerOf(this.#current, item) !== this.#node || this.#mayHaveMissedMove()) return true
+
+    // A previous owner that had stopped before the move does no scrapes of a handover
+    const last = this.#lastElsewhere(item, movingMs)
+    return last?.stoppedMs.get(this.#ownerOf(last.assignment, item)) === Infinity
   }
 
   mayEndOnHandover(item: WorkItem): boolean {

@@ -77,3 +77,14 @@ it('leaves an item to the nodes that have it', async () => {
   await clock.advance(3_000)
   expect([owners(target), owners(group)]).toEqual([[1], [3]])
 })
+
+it('expects no scrapes from a previous owner that had stopped, so that a slow target loses none', async () => {
+  const { clock, works, update } = await settled()
+  update(2, [1, 2, 3])
+  expect(works.map((work) => work.mayRunElsewhere(target)).slice(0, 2)).toEqual([true, true])
+  await clock.advance(10_000)
+  expect(works[1].mayRunElsewhere(target)).toBe(false)
+
+  update(3, [1, 3], {}, (node) => (node === 2 ? clock.nowMs() - 8_000 : Infinity))
+  expect([works[2].isMoving(target), works[2].mayRunElsewhere(target)]).toEqual([true, false])
+})
