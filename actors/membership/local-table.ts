@@ -191,7 +191,10 @@ export class LocalTable {
         // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS
         // servers.
         if (this.isMissing)
-          throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: NATS has lost it')
+          throw new PromhiveError(
+            'UNAVAILABLE',
+            'cannot change the table of the hive: these NATS servers do not have it',
+          )
         const known = this.#table ?? (await this.refresh())
         if (known === null) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: there is none')
 

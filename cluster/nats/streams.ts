@@ -161,8 +161,9 @@ export class Streams {
 
         if (clock.monotonicMs() - startMs > ensureMsMax) throw lastFailure
         if (found === null && !mayCreate) {
-          // `found` is also null without a response, so make sure that the stream is missing
-          if ((await this.state(name)) === null) throw new Error('NATS has lost it')
+          // `found` is also null without a response, so make sure that the stream is missing.
+          // The message names no cause, because a planned move to other servers looks the same as a loss
+          if ((await this.state(name)) === null) throw new Error('these NATS servers do not have it')
         } else if (found === null) {
           const refused = await this.#tryCreate(name, config, replicas)
           lastFailure = refused ?? lastFailure
