@@ -51,8 +51,14 @@ export type MembershipOptions = Readonly<{
   /** Number of slots that targets and rule groups are hashed into. The default is enough for 64 nodes. */
   workSlots?: number
 }>
-/** `wasDrained`: whether the node had left the hive before this start. */
-export type Joined = Readonly<{ number: NodeId; localTable: LocalTable; wasDrained: boolean }>
+export type Joined = Readonly<{
+  number: NodeId
+  localTable: LocalTable
+  /** Whether the node had left the hive before this start. */
+  wasDrained: boolean
+  /** The table as the node's previous run has left it; null for a new node. */
+  savedTable: ClusterTable | null
+}>
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
 export type MembershipDependencies = Readonly<{
   table: Table
@@ -90,7 +96,8 @@ export async function join(
     identity !== null && table !== null && hasLeft(nodeOf(table, identity.number))
   // Check the saved table first: if an operator took this node back while it was down, the table in NATS no longer
   // shows the drain
-  const wasDrained = showsDrain(localTable.table)
+  const savedTable = localTable.table
+  const wasDrained = showsDrain(savedTable)
 
   // A returning member can start from the table on its disk, so it does not wait for NATS
   const canStartWithoutNats = identity !== null && localTable.table !== null
@@ -105,7 +112,7 @@ export async function join(
       { err: messageOf(thrown) },
       'NATS is down: this node starts with its saved list of members and shards, and spools new samples',
     )
-    return { number: identity.number, localTable, wasDrained }
+    return { number: identity.number, localTable, wasDrained, savedTable }
   }
 
   if (identity !== null) checkOtherHive(options, identity, localTable, tableInNats)
@@ -113,7 +120,7 @@ export async function join(
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches
   // for the hive.
   if (tableInNats === null && identity !== null && localTable.table !== null)
-    return { number: identity.number, localTable, wasDrained }
+    return { number: identity.number, localTable, wasDrained, savedTable }
 
   if (tableInNats === null) {
     // A missing table must not lead to a second hive
@@ -123,7 +130,7 @@ export async function join(
   }
 
   const number = await becomeMember(localTable, options, identity, deps)
-  return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats) }
+  return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats), savedTable }
 }
 
 function waitForRestoredTable(localTable: LocalTable, deps: MembershipDependencies): Promise<ClusterTable> {

@@ -105,7 +105,7 @@ export class NodeMembership implements Membership {
   #stopped = false
 
   private constructor(
-    { number, localTable, wasDrained }: Joined,
+    { number, localTable, wasDrained, savedTable }: Joined,
     options: MembershipOptions,
     deps: MembershipDependencies,
     invariants: InvariantMonitor,
@@ -130,6 +130,7 @@ export class NodeMembership implements Membership {
 
     this.#assigner = new WorkAssigner(this, {
       localTable,
+      savedTable,
       bus: this.bus,
       clock: deps.clock,
       liveness: this.#liveness,

@@ -32,6 +32,7 @@ import { compareEveryMs, TargetComparison } from './target-comparison.ts'
 import { otherNodes } from '../../protocols/http/node-states.ts'
 import { heartbeatEveryMs, lostMs } from './timers.ts'
 import { OfferedJobs } from './offered-jobs.ts'
+import { OlderProbes } from './older-probes.ts'
 import { unwrittenMs, WorkingNodes, type LocalNode, type WorkingNodesDependencies } from './working-nodes.ts'
 import { movingMs, OwnWork, type Restart } from './work-share.ts'
 import {
@@ -44,7 +45,12 @@ import {
 } from './older-nodes.ts'
 
 type WorkAssignerDependencies = WorkingNodesDependencies &
-  Readonly<{ bus: Bus; localTable: Pick<LocalTable, 'change'>; sendHeartbeat: () => void }>
+  Readonly<{
+    bus: Bus
+    localTable: Pick<LocalTable, 'change'>
+    savedTable: ClusterTable | null
+    sendHeartbeat: () => void
+  }>
 
 type WorkReport = Pick<
   Heartbeat & SentHeartbeat,
@@ -64,6 +70,7 @@ export class WorkAssigner {
   readonly #offeredJobs: OfferedJobs
   readonly #inventories: Inventories
   readonly #comparison: TargetComparison
+  readonly #olderProbes: OlderProbes
   #comparedMs = -Infinity
   readonly #costs = { groups: new SlotCosts(), targets: new SlotCosts() }
   #costsReportedMs = -Infinity
@@ -84,6 +91,7 @@ export class WorkAssigner {
     const items = () => [...this.#targets, ...this.known.groups()]
     this.#inventories = new Inventories(node.number, deps.bus, items, () => this.assign())
     this.#comparison = new TargetComparison(deps.bus)
+    this.#olderProbes = new OlderProbes(node.number, deps.savedTable)
   }
 
   stop(): void {
@@ -267,8 +275,11 @@ export class WorkAssigner {
       return node === number && reason === 'own-machine'
     })
 
+    const olderProbes = this.#olderProbes.poll(assignment, targets)
+    const recordsLabels = !this.#allPinByInstance || olderProbes.length > 0
+
     const step = ({ localInstances: records = [] }: ClusterTable): Partial<ClusterTable> | null => {
-      const localInstances = withScraped(records, number, scraped, { recordsLabels: !this.#allPinByInstance })
+      const localInstances = withScraped(records, number, [...scraped, ...olderProbes], { recordsLabels })
       return localInstances && { localInstances }
     }
     if (step(table) !== null) this.#deps.localTable.change(step, heartbeatEveryMs).catch(() => {})

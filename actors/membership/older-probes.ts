@@ -1,0 +1,38 @@
+// Releases up to 0.8 record no machine for a probe of a loopback address: any node that has the probe may run it. If
+// only one node has it, it must stay there. So that node records it during the upgrade, or it would go to the oldest
+// member, and nobody would run it.
+import { lacks } from '../../cluster/placement/node-facts.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
+import type { Assignment } from '../../cluster/placement/work-owner.ts'
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { allSupport } from '../../protocols/bus/older-members.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+
+/** The upgrade may be complete before the nodes have compared their targets, which takes about four rounds. */
+const roundsAfterUpgrade = 12
+
+export class OlderProbes {
+  readonly #own: NodeId
+  #roundsLeft: number
+
+  /** @param savedTable from this node's previous run, because its start may have completed the upgrade. */
+  constructor(own: NodeId, savedTable: ClusterTable | null) {
+    const hadOlderMember = savedTable !== null && !allSupport(savedTable, 'localInstances')
+    this.#own = own
+    this.#roundsLeft = hadOlderMember ? roundsAfterUpgrade : 0
+  }
+
+  /** The probes to record for this node. To be called in each round of target-comparison.ts. */
+  poll({ nodes, placesProbesBySlot }: Assignment, targets: readonly WorkItem[]): WorkItem[] {
+    if (placesProbesBySlot === true) this.#roundsLeft = roundsAfterUpgrade
+    if (this.#roundsLeft === 0) return []
+
+    const members = nodes.filter(({ absence }) => absence !== 'left')
+    // Only nodes that take work are compared
+    if (members.some(({ absence }) => absence !== undefined)) return []
+    this.#roundsLeft--
+
+    const others = members.filter(({ number }) => number !== this.#own)
+    return targets.filter((target) => target.local === 'probe' && others.every((other) => lacks(other, target)))
+  }
+}
