@@ -5,6 +5,7 @@
 //   roster       the current generation and the addresses of all nodes
 //   takeover     a generation that one node has chosen alone, because NATS had lost its quorum
 //   greeting     a direct request by which two nodes exchange their rosters, also while NATS is down
+//   preparation  a node's progress towards an announced generation, during which it spools its records
 //
 //   greetings.ts       another node has a newer generation ─┐              ┌─▶ this node's NATS server
 //   server-changes.ts  a node has joined or is draining ────┼─▶ roster.ts ─┤

@@ -47,18 +47,25 @@ export class DescribedSeries {
   /** What is to be stored, or null if the series is dropped. Throws the errors of SampleLabels. */
   of(exposed: Labels): Readonly<{ labels: Labels; metadata: FamilyMetadata }> | null {
     const name = metricName(exposed)
-    const made = this.#relabel(this.#labels.merged(exposed), this.#metadataOf(name))
-    if (made === null || made.labels.length === 0) return null
-    const { type, unit } = made.metadata
-    const said = this.#isLabelled
+    const relabelled = this.#relabel(this.#labels.merged(exposed), this.#metadataOf(name))
+    if (relabelled === null || relabelled.labels.length === 0) return null
+    const { type, unit } = relabelled.metadata
+    const typeAndUnit = this.#isLabelled
       ? mergePairs([metricTypeLabel, type === 'unknown' ? '' : type, metricUnitLabel, unit])
       : []
-    const labels = this.#labels.checked(said.length === 0 ? made.labels : overrideLabels(made.labels, said))
+    const labels = this.#labels.checked(
+      typeAndUnit.length === 0 ? relabelled.labels : overrideLabels(relabelled.labels, typeAndUnit),
+    )
     if (labels === null) return null
+
+    // Relabelling may have renamed the series. Its suffix in the exposed family, such as _sum, gives the new family
     const suffix = this.#family !== '' && isOfFamily(name, this.#family) ? name.slice(this.#family.length) : ''
     return {
       labels,
-      metadata: { family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix), ...made.metadata },
+      metadata: {
+        family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix),
+        ...relabelled.metadata,
+      },
     }
   }
 }

@@ -224,6 +224,8 @@ describe('remote read', () => {
           startMs: 1,
           endMs: 5000,
           samplesMax: 50_000_000,
+          hints: { func: '', rangeMs: 0 },
+          skipsBucket: false,
           matchers: [
             { name: 'region', kind: '=', value: '' },
             { name: '__name__', kind: '=~', value: 'u.*' },

@@ -217,9 +217,13 @@ async function targetOf(
     const nic = await nicOf(id)
     if (nic === null) return null
     if (nic.properties === undefined) continue
-    if (nic.properties.primary === undefined) return null
-    const ip = nic.properties.primary ? nic.properties.ipConfigurations?.[0]?.properties : undefined
-    if (!nic.properties.primary || nic.properties.ipConfigurations?.[0] === undefined) continue
+
+    const { primary, ipConfigurations } = nic.properties
+    // The interfaces of a deallocated machine lack this field
+    if (primary === undefined) return null
+    if (!primary || ipConfigurations?.[0] === undefined) continue
+
+    const ip = ipConfigurations[0].properties
     const address = ip?.privateIPAddress
     if (address === undefined) throw new PromhiveError('DISCOVERY', `unable to find a private IP for VM ${vm.name}`)
     return targetLabels('__meta_azure_', hostPort(address, port), machineMeta(vm), keyed('machine_tag_', vm.tags), {

@@ -1,5 +1,6 @@
 // The part of a single server's log that remote write retains (src/storage/remote-write/manager.ts), as retention sees
-// it. A base is a point of a shard's log at which a reader can start.
+// it. A base is a point of a shard's log at which a reader can start, stored with the state that the reader needs
+// there.
 
 export interface Backlog {
   /** Whether records from before the newest bases are retained. */
@@ -10,7 +11,7 @@ export interface Backlog {
   baseBytes(): number
   /** Adds a base to each shard, up to which the log can later be released. */
   addBases(nowMs: number): Promise<void>
-  /** For each shard, the offset up to which `dropOldest` can release the log with this time. */
+  /** For each shard, the offset of the newest base that was added by `untilMs`: `dropOldest` can release up to it. */
   droppableOffsets(untilMs: number): number[]
   /** Releases the log up to the next bases, sent or not. Returns false if none were added by `untilMs`. */
   dropOldest(untilMs: number): Promise<boolean>

@@ -1,5 +1,8 @@
 // The symbol table of an index. Strings stay in the file. Memory holds the position of every 32nd string, and recently
 // used strings.
+//
+//   length <4b> | count <4b> | count strings, each after its length as a varint | CRC32 <4b>
+//               ^ #start                                                        ^ #end
 import type { Cursor } from '../block/cursor.ts'
 import { textOf } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'

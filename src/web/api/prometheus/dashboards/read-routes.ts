@@ -95,7 +95,10 @@ function forCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(
   caller: ApiRequest['caller'],
 ): T {
   const tenants = caller?.tenants('edit') ?? []
-  if (tenants.length === 0 || dashboard.readOnly !== '' || tenants.includes(dashboard.tenant ?? '')) return dashboard
+  const isLimitedToTenants = tenants.length > 0
+  const hasOtherReason = dashboard.readOnly !== ''
+  if (!isLimitedToTenants || hasOtherReason || tenants.includes(dashboard.tenant ?? '')) return dashboard
+
   return {
     ...dashboard,
     readOnly: dashboard.tenant === undefined ? 'all tenants share it' : 'it belongs to another tenant',
