@@ -53,7 +53,7 @@ describe.skipIf(helmMissing)('--reuse-values', () => {
     // Without what the old values set differently
     const comparable = (objects) =>
       JSON.stringify(objects.filter(({ kind }) => kind !== 'ConfigMap' && kind !== 'Secret')).replace(
-        /"(checksum\/config|terminationGracePeriodSeconds)":[^,}]+/g,
+        /"(checksum\/config|terminationGracePeriodSeconds)":[^,}]+|"image":"nats:[^"]+"/g,
         '',
       )
     const values = mergeValues(everything, {

@@ -25,23 +25,23 @@ globalThis.interfaceProbe = {
     ),
 }
 
+/** A pattern for the file, with its name in earlier releases; the place in it; and the replacement. */
 const insertions = [
-  ['/flag-parser.ts', /export function parseFlags.*\{$/m, '$& interfaceProbe.flags(table);'],
+  [/\/flag-parser\.ts$/, /export function parseFlags.*\{$/m, '$& interfaceProbe.flags(table);'],
   // The first alternative is for releases up to 0.2.0
   [
-    '/app.ts',
+    /\/(fastify-)?app\.ts$/,
     /const allowed = allowedMethods\(routes\)|const app\b.* = fastify\(/,
     'interfaceProbe.routes([...arguments[0].routes, ...(arguments[0].grpc ?? [])]); $&',
   ],
   // The sources must run, not dist/
-  ['/build/inputs.js', /export function isBuilt.*\{$/m, '$& return false;'],
+  [/\/build[-/]inputs\.js$/, /export function isBuilt.*\{$/m, '$& return false;'],
 ]
 
 registerHooks({
   load(url, context, next) {
     const loaded = next(url, context)
-    const [, place, replacement] =
-      insertions.find(([ending]) => url.endsWith(ending) && !url.includes('/node_modules/')) ?? []
+    const [, place, replacement] = insertions.find(([file]) => file.test(url) && !url.includes('/node_modules/')) ?? []
     return place === undefined
       ? loaded
       : { ...loaded, source: Buffer.from(loaded.source).toString().replace(place, replacement) }
