@@ -19,7 +19,7 @@ COPY charts charts
 COPY test test
 # Without the other sources, the program runs its build (src/cli/build-inputs.js)
 RUN node scripts/build/main.js && mkdir /program \
-  && cp -r --parents package.json LICENSE dist src/cli/*.js src/cli/build-inputs.js src/core/ports/node/*.js /program
+  && cp -r --parents package.json LICENSE dist src/cli/*.js src/core/ports/node/*.js /program
 
 # Its program is linked statically, and so also runs on Debian
 FROM nats:2.15.3-alpine AS nats
