@@ -179,7 +179,7 @@ it('installed globally, an old Node names a command that installs a newer one wh
 
 it('a build without the development packages says so in one line', () => {
   const checkout = join(folder, 'checkout')
-  cpSync(join(root, 'src/cli'), join(checkout, 'src/cli'), { recursive: true })
+  for (const path of ['src/cli', 'scripts/build']) cpSync(join(root, path), join(checkout, path), { recursive: true })
   cpSync(join(root, 'package.json'), join(checkout, 'package.json'))
   const { status, stderr } = spawnSync(node, [join(checkout, 'scripts/build/main.js')], { encoding: 'utf8' })
   expect([status, stderr]).toEqual([1, expect.stringMatching(/^.*npm ci --include=dev.*\n$/)])

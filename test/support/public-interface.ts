@@ -66,7 +66,7 @@ function serverFlags(directory, address) {
         global: { scrape_interval: '1s', evaluation_interval: '1s' },
         scrape_configs: [{ job_name: 'self', static_configs: [{ targets: [address] }] }],
         rule_files: [file('rules.yml', { groups: [{ name: 'g', rules: [{ record: 'r', expr: 'up' }] }] })],
-        ...(['actors/remote-write', 'src/storage/remote-write'].some(has) && {
+        ...(['actors/remote-write', 'src/remote-write', 'src/storage/remote-write'].some(has) && {
           remote_write: [{ url: `http://${address}/api/v1/write` }],
         }),
       })}`,
