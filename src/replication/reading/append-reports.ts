@@ -43,7 +43,9 @@ export class AppendReports {
   #skipBusUntilMs = -Infinity
   /** Queries of clients skip this node before this time. */
   #clientsSkipUntilMs = -Infinity
-  /** `unresponsive`: the last HTTP request failed after a long wait. `retrying`: another one has since been started. */
+  /** The report that has last arrived by HTTP, with the times of its request and of its arrival. */
+  #latest: Readonly<{ report: HiddenAppends; requestedMs: number; arrivedMs: number }> | null = null
+  /** `unresponsive`: an HTTP request failed after a long silence. `retrying`: another one has since been started. */
   #state: 'responsive' | 'unresponsive' | 'retrying' = 'responsive'
 
   constructor(node: NodeId, deps: AppendReportsDependencies) {
@@ -125,9 +127,17 @@ export class AppendReports {
     const { clock, requestByHttp } = this.#deps
     const startMs = clock.monotonicMs()
     const report = await requestByHttp(this.#node, httpDeadlineMs).catch(() => null)
-    // A quick failure, such as a refused connection, has delayed nobody, so the next query may try again.
-    this.#state = report === null && clock.monotonicMs() - startMs > shortWaitMs ? 'unresponsive' : 'responsive'
-    return report
+    const endMs = clock.monotonicMs()
+    if (report !== null) this.#latest = { report, requestedMs: startMs, arrivedMs: endMs }
+
+    // One lost request says nothing about a node that has responded to others meanwhile. A quick failure, such as a
+    // refused connection, has delayed nobody, so the next query may try again.
+    const latest = this.#latest
+    const hasResponded = latest !== null && latest.arrivedMs >= startMs
+    this.#state = hasResponded || endMs - startMs <= shortWaitMs ? 'responsive' : 'unresponsive'
+
+    // A report that was requested later is as good, because it hides no append that was finished before this request
+    return latest !== null && latest.requestedMs >= startMs ? latest.report : null
   }
 
   #within<T>(waitMs: number, response: Promise<T>): Promise<T | null> {

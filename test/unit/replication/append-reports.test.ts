@@ -37,7 +37,13 @@ async function start(given) {
     return outcome
   }
 
-  return { peer, clock, rule: (timeMs = 1) => timed(reports.forRule(timeMs)), client: () => timed(reports.forClient()) }
+  return {
+    peer,
+    clock,
+    reports,
+    rule: (timeMs = 1) => timed(reports.forRule(timeMs)),
+    client: () => timed(reports.forClient()),
+  }
 }
 
 const dead = { isAlive: false, httpMs: Infinity }
@@ -100,6 +106,19 @@ describe('a rule', () => {
 
     peer.isAlive = false
     expect(await rule()).toEqual({ report: null, waitMs: 2_500 })
+  })
+
+  it('takes a later report if its own request is lost, and still waits in full for the next', async () => {
+    const { peer, clock, reports, rule } = await start(dead)
+    const lost = reports.forRule(1)
+    await clock.advance(100)
+
+    peer.httpMs = 1_000
+    expect(await rule(2)).toEqual({ report: 'http', waitMs: 1_000 })
+    await clock.advance(1_400)
+
+    expect(await lost).toBe('http')
+    expect(await rule(3)).toEqual({ report: 'http', waitMs: 1_000 })
   })
 
   it('waits in full again after a quick refusal', async () => {
