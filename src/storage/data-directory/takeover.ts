@@ -134,8 +134,8 @@ export function isTakenOver(disk: Disk, dataDirectory: string): boolean {
 }
 
 /**
- * True if `dataDirectory` has taken over a copy of the head that is now in `original`. Callers remove or replace data on
- * this evidence, so a damaged record does not count here.
+ * True if `dataDirectory` has taken over a copy of the head that is now in `original`. Callers remove or replace data
+ * on this evidence, so a damaged record does not count here.
  */
 export function hasTakenOver(disk: Disk, dataDirectory: string, original: string): boolean {
   return readRecord(disk, recordPath(dataDirectory)).head === headState(disk, original)
