@@ -16,6 +16,7 @@
     src/alerting/alertmanager,
   ]
 version-changes: [src/core/model, src/core/yaml, src/promql]
+retention: [src/core/base, src/core/model, src/core/yaml, src/core/schema, src/promql, src/alerting/rules]
 saved: [src/core/base, src/core/ports, protocols/http, protocols/bus/document-messages.ts]
 operator:
   [

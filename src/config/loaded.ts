@@ -1,9 +1,12 @@
 // A server's configuration, with all files that it refers to.
+import type { RetentionRules } from '../core/model/retention-rules.ts'
 import type { SeriesLimits } from '../core/model/series-limits.ts'
 import type { RuleGroup } from '../alerting/rules/options.ts'
 import type { PrometheusConfig } from './prometheus-config.ts'
 import type { KnownRuleFiles } from './rule-files.ts'
 import type { TenantLimits } from './tenant-limits.ts'
+
+export type LoadedRetention = RetentionRules & Readonly<{ file: string; warnings: readonly string[] }>
 
 export type Loaded = Readonly<{
   config: PrometheusConfig
@@ -12,6 +15,8 @@ export type Loaded = Readonly<{
   ruleFiles: KnownRuleFiles
   seriesLimits: SeriesLimits
   tenantLimits?: TenantLimits | undefined
+  /** Undefined without --storage.retention.file. */
+  retention?: LoadedRetention | undefined
   warnings: readonly string[]
   /**
    * The checksum of each file as it was read. The files may have changed since, even before the configuration is

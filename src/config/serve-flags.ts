@@ -164,6 +164,10 @@ export const serveFlagTable = [
     'storage.dense-after': duration(
       'Rewrite blocks that are older than this, such as 1d, in a lossless encoding that takes about half the space. Prometheus and Promhive before 0.8.0 cannot open the data directory afterwards. Default: never.',
     ),
+    'storage.retention.file': text(
+      '',
+      'File with rules that keep some series for less than the retention time, read again at a reload. Not with a bucket.',
+    ),
     'storage.limits.file': text(
       '',
       'File with limits for the number of series and for tenants, read again at a reload.',
@@ -428,6 +432,13 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   if (wholeBlocksPath !== '' && normalizedPath(wholeBlocksPath) === normalizedPath(flags['storage.tsdb.path'])) {
     return fail(
       '--storage.whole-blocks.path must be another directory than --storage.tsdb.path: that one has the blocks of shards.',
+      1,
+    )
+  }
+
+  if (flags['storage.retention.file'] !== '' && (flags['objstore.config-file'] || flags['objstore.config']) !== '') {
+    return fail(
+      '--storage.retention.file cannot be used with a bucket: the bucket keeps all series for its own retention, and local blocks must equal what it has.',
       1,
     )
   }

@@ -19,6 +19,7 @@ const yamlFlags = [
   'pushgateway.web.config.file',
   'web.access.file',
   'storage.limits.file',
+  'storage.retention.file',
   'objstore.config-file',
   'kubernetes.monitors.kubeconfig-file',
 ] as const

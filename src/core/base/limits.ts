@@ -63,6 +63,8 @@ export const limits = {
   silencesBytesMax: 64 << 20,
   /** Size of a YAML file with configuration or rules. */
   configBytesMax: 64 << 20,
+  /** Rules in the file of `--storage.retention.file`. Every series of a block is tested against them. */
+  retentionRulesMax: 1_000,
   /**
    * Size of the limits in the file of `--storage.limits.file`, as JSON. Every record that announces series carries
    * them.

@@ -14,7 +14,8 @@ import { decodeText } from '../../core/base/text-file.ts'
 import { noSeriesLimits } from '../../core/model/series-limits.ts'
 import { loadSeriesLimits } from '../../config/series-limits-config.ts'
 import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
-import type { ConfigFiles, ConfigSource } from '../../config/config-files.ts'
+import { readText, type ConfigFiles, type ConfigSource } from '../../config/config-files.ts'
+import { parseRetentionRules } from '../../config/retention/rules-file.ts'
 import { loadConfigSteps, type PrometheusConfig } from '../../config/prometheus-config.ts'
 import { loadRuleFilesSteps, type KnownRuleFiles } from '../../config/rule-files.ts'
 import { configFeatures, type FeatureName } from '../../config/features.ts'
@@ -22,7 +23,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import { SkippedDirectories } from '../skipped-directories.ts'
 import { nodeConfigFiles } from './config-files.ts'
 import { ruleChecks } from './rule-checks.ts'
-import type { Loaded } from '../../config/loaded.ts'
+import type { Loaded, LoadedRetention } from '../../config/loaded.ts'
 import { variableValuesIn } from '../../core/yaml/environment.ts'
 
 export type { Loaded }
@@ -33,6 +34,8 @@ export type LoadSettings = Readonly<{
   expandsEnv?: boolean
   /** --storage.limits.file. Default: none. */
   limitsFile?: string
+  /** --storage.retention.file. Default: none. */
+  retentionFile?: string
   /**
    * Set if the user has no configuration, so that `configFile` is the bundled example: where it scrapes this server.
    */
@@ -127,7 +130,7 @@ function* readConfig(settings: LoadSettings, given: ConfigSource, before?: Prome
   return config
 }
 
-/** Completes a parsed prometheus.yml with its rule files, the limits file and the checksums. */
+/** Completes a parsed prometheus.yml with its rule files, the files of limits and retention, and the checksums. */
 function* withRules(
   settings: LoadSettings,
   config: PrometheusConfig,
@@ -138,17 +141,19 @@ function* withRules(
   const rules = yield* loadRuleFilesSteps(config.ruleFiles, checks, before)
   if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
 
-  const { limitsFile = '' } = settings
+  const { limitsFile = '', retentionFile = '' } = settings
   const problems: ConfigProblem[] = []
   const warnings = [...config.warnings, ...rules.warnings, ...missedRuleFiles(config, rules.files, files)]
   const limits: ReturnType<typeof loadSeriesLimits> =
     limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
   if (limits === null) throw invalid(limitsFile, problems.map(printProblem))
   const { tenants: tenantLimits, ...seriesLimits } = limits
+  const retention = retentionFile === '' ? undefined : loadRetention(retentionFile, config, files)
+  warnings.push(...(retention?.warnings ?? []))
 
-  // The shared checksum omits the limits file, because nodes with different series limits can still share their work
+  // The shared checksum omits these two files, because nodes that differ in them can still share their work
   const shared = [...config.files, ...rules.files]
-  const all = limitsFile === '' ? shared : [...shared, limitsFile]
+  const all = [...shared, ...[limitsFile, retentionFile].filter((path) => path !== '')]
   const checksums = new Map<string, number>()
   for (const path of all) {
     checksums.set(path, crc32c(files.readFile(path)))
@@ -159,12 +164,23 @@ function* withRules(
     config,
     seriesLimits,
     tenantLimits,
+    retention,
     groups: rules.groups,
     ruleFiles: rules.known,
     warnings,
     checksums,
     sharedChecksum: withVariables(yield* combinedChecksum(shared, settings.configFile, files), settings, files),
   }
+}
+
+function loadRetention(path: string, config: PrometheusConfig, files: ConfigFiles): LoadedRetention {
+  const unreadable: ConfigProblem[] = []
+  const source = readText(path, files, unreadable)
+  if (source === null) throw invalid(path, unreadable.map(printProblem))
+
+  const { rules, problems, warnings } = parseRetentionRules(source, { path, generalMs: config.storage.retentionTimeMs })
+  if (rules === null) throw invalid(path, problems.map(printProblem))
+  return { ...rules, file: path, warnings }
 }
 
 /** Warnings of files that `rule_files` misses only because YAML has two extensions. */

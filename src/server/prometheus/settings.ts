@@ -29,6 +29,7 @@ export type Settings = Readonly<{
   configFile: string
   expandsEnv: boolean
   limitsFile: string
+  retentionFile: string
   /** Set if no configuration file is given or found. Then the example is used, which scrapes this server. */
   example: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether a bucket with older samples is configured. */
@@ -63,6 +64,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'storage.tsdb.retention.time', 'storage.tsdb.retention.size', 'storage.tsdb.no-lockfile',
   'storage.tsdb.samples-per-chunk', 'storage.tsdb.block-reload-interval', 'storage.shards', 'storage.workers',
   'storage.whole-blocks.path', 'storage.dense-after', 'storage.limits.file', 'storage.remote.flush-deadline',
+  'storage.retention.file',
   'storage.remote.read-sample-limit', 'storage.remote.read-concurrent-limit', 'storage.remote.read-max-bytes-in-frame',
   'storage.tsdb.delay-compact-file.path', 'scrape.adjust-timestamps', 'scrape.timestamp-tolerance',
   'web.search.max-limit', 'web.metadata.default-time-range', 'rules.alert.for-outage-tolerance',
@@ -103,6 +105,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
     configFile: isConfigured ? flags['config.file'] : exampleConfig,
     expandsEnv: flags['config.expand-env'],
     limitsFile: flags['storage.limits.file'],
+    retentionFile: flags['storage.retention.file'],
     example: isConfigured
       ? undefined
       : { address: ownAddress(flags), metricsPath: `${routePrefix === '/' ? '' : routePrefix}/metrics` },

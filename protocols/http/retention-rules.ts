@@ -1,0 +1,35 @@
+// The state of a server's retention rules (--storage.retention.file).
+
+export type RetentionRuleData = Readonly<{
+  /** The selector; '' for all series. */
+  match: string
+  timeMs: number
+}>
+
+export type RetentionHoldReason = 'members' | 'clock' | 'sidecar' | 'space' | 'damage' | 'busy' | 'failure'
+
+/** Why samples stay although their time has passed. */
+export type RetentionHold = Readonly<{
+  reason: RetentionHoldReason
+  why: string
+  /** How many blocks wait; null if the hold concerns all of them. */
+  blocks: number | null
+}>
+
+export type RetentionRulesStatus = Readonly<{
+  file: string
+  /** The rules whose delay has passed; none before the first delay ends. */
+  inForce: readonly RetentionRuleData[]
+  /**
+   * The rules of the file, if they differ. Until `untilMs`, a sample goes only if both sets would remove it. The end
+   * moves while the server is stopped, and while the members of a hive have different rules.
+   */
+  waiting: Readonly<{ rules: readonly RetentionRuleData[]; untilMs: number }> | null
+  holds: readonly RetentionHold[]
+  /** About rules that match nothing, are hidden by an earlier one, or are shorter than a window that a rule reads. */
+  warnings: readonly string[]
+  /** Blocks that may have series whose time has passed, including those that are held. */
+  pendingBlocks: number
+  /** Since the server started. A series counts once for each block. */
+  removed: Readonly<{ series: number; bytes: number }>
+}>

@@ -1,0 +1,102 @@
+// The file of --storage.retention.file. Its rules remove samples, so whatever could be a slip is an error: an empty
+// selector does not mean all series, and a missing time does not mean 0.
+import { limits } from '../../core/base/limits.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import {
+  defaultDelayMs,
+  selectsAllOf,
+  type RetentionRule,
+  type RetentionRules,
+} from '../../core/model/retention-rules.ts'
+import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
+import { duration, field, list, optional, Reader, struct, text, type Schema } from '../../core/schema/schema.ts'
+import { isNull } from '../../core/yaml/scalar.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
+import { parseMetricSelector } from '../../promql/parse/parse.ts'
+
+export type ParsedRetentionRules = Readonly<{
+  /** Null if there are problems. */
+  rules: RetentionRules | null
+  problems: readonly ConfigProblem[]
+  /** Each begins with its file and line. */
+  warnings: readonly string[]
+}>
+
+export type RetentionFileContext = Readonly<{
+  path: string
+  /** The general retention time; 0 if there is none, or if it is unknown. */
+  generalMs: number
+}>
+
+const hourMs = 3_600_000
+const forAllSeries = 'for all series, leave out "match"'
+
+const selector: Schema<string> = {
+  ...text(),
+  read(node, reader, path) {
+    if (node.kind === 'map') return reader.problem(node.at, path, `put the selector in quotes, as in '{job="dev"}'`)
+    const written = text().read(node, reader, path)?.trim()
+    if (written === undefined) return undefined
+    if (written === '') return reader.problem(node.at, path, `the selector is empty: ${forAllSeries}`)
+
+    const { matchers, problems } = parseMetricSelector(written)
+    if (matchers === null || problems.length > 0)
+      return reader.problem(node.at, path, `not a valid series selector: ${problems[0]?.message}`)
+    return matchers.length > 0 ? written : reader.problem(node.at, path, `the selector is empty: ${forAllSeries}`)
+  },
+}
+
+const rule = struct(
+  'RetentionRule',
+  { match: field(selector), time: field(optional(duration())) },
+  {
+    check({ time }, report) {
+      if (time === null) report(null, 'missing "time", such as 30d')
+      else if (time === 0) report('time', 'must be greater than 0. To store no samples, drop them by relabelling')
+    },
+  },
+)
+
+const rulesFile = struct('RetentionRules', {
+  rules: field(list(rule, '[]RetentionRule', 'empty rule')),
+  delay: field(optional(duration())),
+})
+
+export function parseRetentionRules(source: string, { path, generalMs }: RetentionFileContext): ParsedRetentionRules {
+  const tree = parseYaml(source, path)
+  if (tree.problems.length > 0) return { rules: null, problems: tree.problems, warnings: [] }
+  const reader = new Reader(tree, { file: path })
+  const file = rulesFile.read(tree.root, reader, '')
+  if (file === undefined || reader.problems.length > 0) return { rules: null, problems: reader.problems, warnings: [] }
+
+  const rules = file.rules.map(({ match, time }): RetentionRule => {
+    return { match, matchers: match === '' ? [] : parseMetricSelector(match).matchers!, timeMs: time! }
+  })
+  if (tree.documents > 1) reader.problemIn(file, null, 'the file has several YAML documents: join their rules')
+  if (rules.length > limits.retentionRulesMax)
+    reader.problemIn(file, 'rules', `there are ${rules.length} rules, and the limit is ${limits.retentionRulesMax}`)
+  for (const [i, { timeMs }] of rules.entries()) {
+    if (generalMs > 0 && timeMs > generalMs) reader.problemIn(file, ['rules', i, 'time'], tooLong(timeMs, generalMs))
+  }
+  if (reader.problems.length > 0) return { rules: null, problems: reader.problems, warnings: [] }
+
+  // The reader knows the positions, so from here on it collects the warnings
+  for (const [i, { matchers, timeMs }] of rules.entries()) {
+    const earlier = rules.slice(0, i).findIndex((other) => selectsAllOf(other.matchers, matchers))
+    if (earlier >= 0)
+      reader.problemIn(file, ['rules', i], `has no effect, because rules[${earlier}] matches all its series first`)
+    if (timeMs < hourMs && timeMs % 60_000 === 0)
+      reader.problemIn(file, ['rules', i, 'time'], `${printDuration(timeMs)} means minutes. For a month, write 30d`)
+  }
+  const warnings = reader.problems.map(printProblem)
+  if (isNull(tree.root)) warnings.push(`${path} is empty, so it has no rules. If this is intended, write "rules: []"`)
+  return { rules: { rules, delayMs: file.delay ?? defaultDelayMs }, problems: [], warnings }
+}
+
+function tooLong(timeMs: number, generalMs: number): string {
+  const time = printDuration(timeMs)
+  return (
+    `${time} is longer than the general retention of ${printDuration(generalMs)}, and a rule can only shorten it. ` +
+    `Raise --storage.tsdb.retention.time, or storage.tsdb.retention.time in the configuration, to ${time}`
+  )
+}

@@ -1,0 +1,48 @@
+// Retention rules (--storage.retention.file): how long each series is kept. The first rule that matches a series
+// decides, and a series without one has the general retention.
+import { labelValue, type Labels } from './labels.ts'
+import type { Matcher } from './matcher.ts'
+import { compileMatchers } from './matching.ts'
+
+export type RetentionRule = Readonly<{
+  /** The selector as it was written, for people. A rule for all series has '', and no matchers. */
+  match: string
+  matchers: readonly Matcher[]
+  timeMs: number
+}>
+
+export type RetentionRules = Readonly<{
+  rules: readonly RetentionRule[]
+  /** How long these rules must have been in force before they remove what earlier ones kept. */
+  delayMs: number
+}>
+
+export const defaultDelayMs = 48 * 3_600_000
+
+export const noRetentionRules: RetentionRules = { rules: [], delayMs: defaultDelayMs }
+
+/** Returns a function that gives the index of a series' rule, or null if the series has the general retention. */
+export function ruleFinder(rules: readonly RetentionRule[]): (labels: Labels) => number | null {
+  const compiled = rules.map(({ matchers }) => compileMatchers(matchers))
+  return (labels) => {
+    const index = compiled.findIndex((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
+    return index < 0 ? null : index
+  }
+}
+
+/**
+ * Whether every series that `inner` selects is also selected by `outer`. Patterns are not compared with each other, so
+ * this may be false although it holds.
+ */
+export function selectsAllOf(outer: readonly Matcher[], inner: readonly Matcher[]): boolean {
+  const narrower = compileMatchers(inner)
+  return compileMatchers(outer).every((wide) => {
+    if (wide.isAllMatch) return true
+    return narrower.some((narrow) => {
+      if (narrow.name !== wide.name) return false
+      if (narrow.kind === wide.kind && narrow.value === wide.value) return true
+      if (!narrow.isNegative && narrow.setMatches !== null) return narrow.setMatches.every(wide.matches)
+      return wide.isNegative && wide.setMatches !== null && !wide.setMatches.some(narrow.matches)
+    })
+  })
+}
