@@ -166,6 +166,7 @@ function storageBackend(deps: BackendDependencies, series: ApiBackend['series'])
   })
   return {
     usage: async () => (await open()).usage(),
+    metrics: async (signal) => (await open()).metrics(signal),
     contents: async ({ scope = [] }, signal) => (await open()).contents(scope, signal),
   }
 }

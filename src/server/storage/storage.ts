@@ -42,6 +42,7 @@ import { RunningLayout } from '../../storage/data-directory/running-layout.ts'
 import { DenseConversion, type ConversionStatus } from '../../storage/retention/dense-conversion.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from '../../storage/data-directory/older-deletions.ts'
+import { StoredSeries } from '../../storage/retention/usage/stored-series.ts'
 import { Maintenance, type Shipping } from '../../storage/retention/maintenance.ts'
 import { layoutVersion, refuseNewerFormats } from '../../storage/data-directory/newer-formats.ts'
 import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
@@ -113,6 +114,8 @@ export interface Storage {
   readonly diskWait: string | null
   /** The progress of the conversion to dense blocks. It knows no blocks before the first `maintain`. */
   readonly conversion: ConversionStatus
+  /** Measures what groups of series take on this node's disk. */
+  readonly storedSeries: StoredSeries
   /** The local blocks that retention has removed. */
   readonly removals: Readonly<RemovalCounts>
   configure(settings: StorageSettings): Promise<void>
@@ -246,6 +249,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     if (hasShrunk && hive !== undefined) openAppender.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
 
+    const storedSeries = new StoredSeries({ workers, clock, hive })
     const conversion = new DenseConversion({ options, clock, logger: deps.logger, workers, layout: running, hive })
     // An older release must not join a hive that was founded on dense blocks
     if (running.isDense) void conversion.lockOutOlderReleases()
@@ -298,6 +302,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       get conversion() {
         return conversion.status()
       },
+      storedSeries,
       removals: maintenance.removals,
       get shipping() {
         return maintenance.shipping

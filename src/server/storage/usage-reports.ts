@@ -16,6 +16,7 @@ import { coarsened, periodsOf } from '../../storage/retention/usage/periods.ts'
 import { usageOperations, type WorkerUsage } from '../../storage/shards/shared/usage-operations.ts'
 import { blockRanges, retentionBytes } from '../../storage/tsdb/compact/plan.ts'
 import { estimateContents } from '../../storage/tsdb/sampling/contents.ts'
+import type { StoredMetric } from '../../web/api/prometheus/usage/storage-routes.ts'
 import type { Storage } from './storage.ts'
 
 export type UsageDependencies = Readonly<{
@@ -67,6 +68,14 @@ export class UsageReports {
       if (contents.skippedBlocks === 0) this.#cache.byScope.set(matchersKey(scope), contents)
       return contents
     })
+  }
+
+  async metrics(signal: Cancellation): Promise<ReadonlyMap<string, StoredMetric>> {
+    const { storage, reserving } = this.#deps
+    const { totals } = await reserving(signal, (reservation) =>
+      storage.storedSeries.measure({ grouping: { kind: 'metric' } }, reservation),
+    )
+    return new Map(totals.entries().map(([name, total]) => [String(name), total]))
   }
 
   async #ofWorkers(signal?: Cancellation): Promise<WorkerUsage> {

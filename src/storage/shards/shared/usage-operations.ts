@@ -1,6 +1,9 @@
 // The operations by which a node asks its own storage workers what takes the space of its disk.
+import type { BlockParts } from '../../tsdb/sampling/block-groups.ts'
 import type { BlockSample, SampleOptions } from '../../tsdb/sampling/block-sample.ts'
 import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
+import type { GroupOptions } from '../../tsdb/sampling/groups.ts'
+import type { HeadParts } from '../../tsdb/sampling/head-groups.ts'
 import { operation } from './operations.ts'
 
 export type WorkerUsage = Readonly<{
@@ -15,4 +18,7 @@ export const usageOperations = {
   usage: operation<null, WorkerUsage>('usage'),
   /** Null if the worker does not manage the block, or if it is damaged or gone. */
   sampleBlock: operation<SampleOptions & Readonly<{ ulid: string }>, BlockSample | null>('sampleBlock'),
+  /** Null in the same cases. */
+  blockGroups: operation<GroupOptions & Readonly<{ ulid: string }>, BlockParts | null>('blockGroups'),
+  headGroups: operation<GroupOptions & Readonly<{ nowMs: number }>, HeadParts>('headGroups'),
 } as const

@@ -1,11 +1,13 @@
-// The handlers of ../shared/usage-operations.ts. Both pause for records and for other requests.
+// The handlers of ../shared/usage-operations.ts. They pause for records and for other requests.
 import { smallest } from '../../../core/base/extremes.ts'
 import { isAbsent, unlessAbsent } from '../../../core/base/file-errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
-import { sampleBlock, type BlockSample, type SampleOptions } from '../../tsdb/sampling/block-sample.ts'
+import { measureBlockGroups } from '../../tsdb/sampling/block-groups.ts'
+import { sampleBlock } from '../../tsdb/sampling/block-sample.ts'
 import { factsOf, type BlockFacts } from '../../tsdb/sampling/contents.ts'
+import { measureHeadGroups } from '../../tsdb/sampling/head-groups.ts'
 import type { RequestOf, ResponseOf } from '../shared/operations.ts'
 import type { usageOperations, WorkerUsage } from '../shared/usage-operations.ts'
 import type { RequestContext, RequestHandler, WorkerResponse, WorkerState } from './state.ts'
@@ -19,10 +21,18 @@ export type UsageHandlers = {
 const bytesPerSeries = 16
 
 export function usageRequests(state: WorkerState): UsageHandlers {
+  const ofBlock = <T>(ulid: string, context: RequestContext, measure: (block: BlockReader) => Steps<T>) =>
+    inSlices(state.queryMemory.limitingBuffers(readBlock(state, ulid, context, measure)), context)
+
   return {
     usage: (_, context) => inSlices(usage(state), context),
-    sampleBlock: ({ ulid, ...options }, context) =>
-      inSlices(state.queryMemory.limitingBuffers(sample(state, ulid, options, context)), context),
+    sampleBlock: ({ ulid, ...options }, context) => ofBlock(ulid, context, (block) => sampleBlock(block, options)),
+    blockGroups: ({ ulid, ...options }, context) =>
+      ofBlock(ulid, context, (block) => measureBlockGroups(block, options)),
+    headGroups: ({ nowMs, ...options }, context) => {
+      context.memory.reserve(state.head.live * bytesPerSeries)
+      return inSlices(measureHeadGroups(state.head, options, nowMs), context)
+    },
   }
 }
 
@@ -49,12 +59,12 @@ function* usage({ blocks, head, shards }: WorkerState): Steps<WorkerUsage> {
   }
 }
 
-function* sample(
+function* readBlock<T>(
   { blocks }: WorkerState,
   ulid: string,
-  options: SampleOptions,
   { memory }: RequestContext,
-): Steps<BlockSample | null> {
+  measure: (block: BlockReader) => Steps<T>,
+): Steps<T | null> {
   const served = blocks.get(ulid)
   if (served === undefined || served.isDamaged) return null
   memory.reserve(served.meta.stats.numSeries * bytesPerSeries)
@@ -64,7 +74,7 @@ function* sample(
   try {
     block = blocks.openTemporary(served.path)
     block.hold()
-    return yield* sampleBlock(block, options)
+    return yield* measure(block)
   } catch (thrown) {
     if (isAbsent(thrown) || damagedFileOf(thrown) !== null) return null
     throw thrown

@@ -34,18 +34,13 @@ const segmentRefs = 2 ** 32
 
 /** Takes a step for each series. Throws STORAGE_CORRUPT. */
 export function* sampleBlock(block: BlockReader, options: SampleOptions): Steps<BlockSample> {
-  const { index, chunks, meta, sizeBytes } = block
+  const { index, chunks, sizeBytes } = block
   const { matchers, measuredMax, encodedMax, seed } = options
   const rng = seededRng(seed)
   const refs = matchers.length === 0 ? index.allPostings() : selectPostings(index, compileMatchers(matchers))
   const count = Math.min(refs.length, measuredMax)
   const stride = refs.length / count
-
-  // The entries of series grow with their chunks. The rest of the index is divided evenly.
-  const entriesBytes = meta.stats.numChunks === 0 ? 0 : index.toc.postings - index.toc.series
-  const indexBytesPerChunk = entriesBytes / Math.max(1, meta.stats.numChunks)
-  const indexBytesPerSeries =
-    (sizeBytes - chunks.sizeBytes - entriesBytes) / Math.max(refs.length, meta.stats.numSeries)
+  const costs = indexCosts(block, refs.length)
 
   // Series are sorted by labels, so one from each stride gives every large metric its share of the sample
   const entry = new SeriesEntry()
@@ -57,7 +52,7 @@ export function* sampleBlock(block: BlockReader, options: SampleOptions): Steps<
     index.series(ref, entry)
     const labels = index.labels(entry)
     const bytes = chunkBytesOf(block, entry)
-    const withIndex = bytes + entry.chunkCount * indexBytesPerChunk + indexBytesPerSeries
+    const withIndex = bytes + entry.chunkCount * costs.perChunk + costs.perSeries
     measured.push({ ref, bytes })
     series.push({
       metric: labelValue(labels, metricNameLabel),
@@ -72,17 +67,41 @@ export function* sampleBlock(block: BlockReader, options: SampleOptions): Steps<
   for (const [{ ref }, share] of drawBySize(measured, encodedMax, rng)) {
     yield
     index.series(ref, entry)
-    const { plain, samples } = drawRun(block, entry, rng)
-    const before = sizesOf(plain)
-    const after = sizesOf(inDenseEncoding(plain))
-    savedBytes += (share * allChunkBytes * (before.withIndex - after.withIndex)) / before.inSegment
+    const { savedShare, samples } = encodeRun(block, entry, rng)
+    savedBytes += share * allChunkBytes * savedShare
     encodedSamples += samples
   }
   return { series, savedShare: savedBytes / sizeBytes, encodedSamples }
 }
 
+/** A chunk's entry in the index has about this size. The rest of a series' entry is its labels. */
+const chunkEntryBytes = 8
+
+/**
+ * Divides the bytes of a block that are not chunks.
+ * @param seriesMin a known number of series, because the description of a foreign block may lack its numbers.
+ */
+export function indexCosts(
+  { index, chunks, meta: { stats }, sizeBytes }: BlockReader,
+  seriesMin: number,
+): Readonly<{ perSeries: number; perChunk: number }> {
+  const entriesBytes = Math.min(index.toc.postings - index.toc.series, stats.numChunks * chunkEntryBytes)
+  return {
+    perSeries: (sizeBytes - chunks.sizeBytes - entriesBytes) / Math.max(1, seriesMin, stats.numSeries),
+    perChunk: entriesBytes / Math.max(1, stats.numChunks),
+  }
+}
+
+/** Encodes some hours of a series. The saving includes that in the index, and is a share of the chunks' bytes. */
+export function encodeRun(block: BlockReader, entry: SeriesEntry, rng: Rng): { savedShare: number; samples: number } {
+  const { plain, samples } = drawRun(block, entry, rng)
+  const before = sizesOf(plain)
+  const after = sizesOf(inDenseEncoding(plain))
+  return { savedShare: (before.withIndex - after.withIndex) / before.inSegment, samples }
+}
+
 /** A series' chunks are stored in a row, so only the last one in each segment file has to be read. */
-function chunkBytesOf({ chunks }: BlockReader, { chunkRefs, chunkCount }: SeriesEntry): number {
+export function chunkBytesOf({ chunks }: BlockReader, { chunkRefs, chunkCount }: SeriesEntry): number {
   let bytes = 0
   for (let i = 0; i < chunkCount; i++) {
     const ref = chunkRefs[i]!

@@ -38,7 +38,11 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
       scope,
     ),
     ...scopedCardinality(backend, scope),
-    storage: { usage: closed, contents: (_, signal) => backend.storage.contents({ scope: scope.matchers }, signal) },
+    storage: {
+      usage: closed,
+      metrics: closed,
+      contents: (_, signal) => backend.storage.contents({ scope: scope.matchers }, signal),
+    },
     cluster: null,
   }
 }

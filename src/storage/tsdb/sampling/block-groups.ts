@@ -1,0 +1,107 @@
+// Measures each group of a block's series: the index counts them, and some of them are read.
+import { seededRng, type Rng } from '../../../core/base/rng.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { metricNameLabel } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { isDense } from '../block/meta.ts'
+import type { BlockReader } from '../block/reader.ts'
+import { sampleCount } from '../chunks/decode.ts'
+import { SeriesEntry } from '../index/reader.ts'
+import { selectPostings } from '../index/select.ts'
+import { chunkBytesOf, encodeRun, indexCosts } from './block-sample.ts'
+import { drawBySize, sumOfBytes } from './draw.ts'
+import {
+  among,
+  drawSeries,
+  firstMatches,
+  groupsMax,
+  type GroupKey,
+  type GroupOptions,
+  type GroupPart,
+} from './groups.ts'
+
+export type BlockParts = Readonly<{
+  sizeBytes: number
+  /** Without the groups that have no series in the block. */
+  parts: readonly (readonly [GroupKey, GroupPart])[]
+}>
+
+/** A series has ended if it has no sample in this last share of the block's time. */
+const endedShare = 0.1
+
+/** Takes a step for each series that it reads. Throws STORAGE_CORRUPT. */
+export function* measureBlockGroups(block: BlockReader, options: GroupOptions): Steps<BlockParts> {
+  const { index, meta, sizeBytes } = block
+  const rng = seededRng(meta.stats.numSamples % 2 ** 31)
+  const select = (matchers: readonly Matcher[]): Uint32Array => selectPostings(index, compileMatchers(matchers))
+  const all = select(options.scope)
+
+  function* byMetric(): Iterable<[GroupKey, Uint32Array]> {
+    for (const [name, offset] of index.table.values(metricNameLabel)) yield [name, among(all, index.postings(offset))]
+  }
+
+  const { grouping } = options
+  const groups = grouping.kind === 'metric' ? byMetric() : firstMatches(grouping.selectors, all, select)
+  const parts: [GroupKey, GroupPart][] = []
+  for (const [key, refs] of groups) {
+    yield
+    if (refs.length === 0) continue
+    const drawn = drawSeries(refs, all.length, options, rng)
+    parts.push([key, yield* measure(block, { series: refs.length, drawn, encodedMax: options.encodedMax }, rng)])
+    if (parts.length === groupsMax) break
+  }
+  return { sizeBytes, parts }
+}
+
+function* measure(
+  block: BlockReader,
+  { series, drawn, encodedMax }: Readonly<{ series: number; drawn: readonly number[]; encodedMax: number }>,
+  rng: Rng,
+): Steps<GroupPart> {
+  const { index, meta } = block
+  const costs = indexCosts(block, series)
+  const endedBeforeMs = meta.maxTime - endedShare * (meta.maxTime - meta.minTime)
+  const entry = new SeriesEntry()
+  const measured: { ref: number; bytes: number }[] = []
+  let indexBytes = 0
+  let repeatedBytes = 0
+  let samples = 0
+  let oldestMs = Infinity
+  for (const ref of drawn) {
+    yield
+    index.series(ref, entry)
+    indexBytes += costs.perSeries + entry.chunkCount * costs.perChunk
+    if (entry.chunkCount === 0) continue
+    measured.push({ ref, bytes: chunkBytesOf(block, entry) })
+    samples += estimateSamples(block, entry, rng)
+    oldestMs = Math.min(oldestMs, entry.minTimes[0]!)
+    if (entry.maxTimes[entry.chunkCount - 1]! >= endedBeforeMs) repeatedBytes += costs.perSeries
+  }
+
+  const chunkBytes = sumOfBytes(measured)
+  const encodes = encodedMax > 0 && !isDense(meta)
+  let savedBytes = 0
+  for (const [{ ref }, share] of encodes ? drawBySize(measured, encodedMax, rng) : []) {
+    yield
+    index.series(ref, entry)
+    savedBytes += share * chunkBytes * encodeRun(block, entry, rng).savedShare
+  }
+
+  const stride = series / drawn.length
+  return {
+    series,
+    samples: samples * stride,
+    bytes: (chunkBytes + indexBytes) * stride,
+    repeatedBytes: repeatedBytes * stride,
+    denseBytes: encodes ? (chunkBytes + indexBytes - savedBytes) * stride : null,
+    oldestMs,
+  }
+}
+
+/** The index has no counts of samples, so one chunk stands for all of the series. */
+function estimateSamples({ chunks }: BlockReader, { chunkRefs, chunkCount }: SeriesEntry, rng: Rng): number {
+  const ref = chunkRefs[rng.below(chunkCount)]!
+  const bytes = chunks.read(ref, ref)
+  return sampleCount(chunks.encoding, bytes) * chunkCount
+}

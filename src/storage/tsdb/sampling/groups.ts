@@ -1,0 +1,103 @@
+// How series are divided into groups, and what is measured of a group in one block or head.
+import type { Rng } from '../../../core/base/rng.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+
+export type Grouping =
+  /** A group's key is the metric's name. */
+  | Readonly<{ kind: 'metric' }>
+  /**
+   * A series belongs to the first selector that it matches, and an empty selector matches all. A group's key is the
+   * selector's index. Series without a match have the index after the last.
+   */
+  | Readonly<{ kind: 'firstMatch'; selectors: readonly (readonly Matcher[])[] }>
+
+export type GroupKey = string | number
+
+export type GroupOptions = Readonly<{
+  grouping: Grouping
+  /** Only series that pass these matchers are counted; empty for all series. */
+  scope: readonly Matcher[]
+  /** About so many series are read. Each group gets its share of them, but at least a few. */
+  measuredMax: number
+  /** So many series of each group are also encoded, to estimate `denseBytes`. */
+  encodedMax: number
+}>
+
+/** The number of series is exact. The other figures are projected from the series that were read. */
+export type GroupPart = Readonly<{
+  series: number
+  samples: number
+  /** With the index. For a head, what its samples will take in a block. */
+  bytes: number
+  /** The part of `bytes` that the next block repeats, and that merging saves: the labels of series that go on. */
+  repeatedBytes: number
+  /** `bytes` in the dense encoding; null if no series was encoded. */
+  denseBytes: number | null
+  oldestMs: number
+}>
+
+/** A flood of metric names must not exhaust the memory. Further groups are left out. */
+export const groupsMax = 50_000
+
+/**
+ * Series of one metric are much alike, and there are thousands of metrics. A selector's series differ widely, and a few
+ * of them may take most of its bytes.
+ */
+const measuredMin = { metric: 3, firstMatch: 100 } as const
+
+/**
+ * Divides series by the first selector that matches. Leaves out groups without series.
+ * @param select returns the ascending series that pass the matchers.
+ */
+export function* firstMatches(
+  selectors: readonly (readonly Matcher[])[],
+  all: Uint32Array,
+  select: (matchers: readonly Matcher[]) => Uint32Array,
+): Iterable<[GroupKey, Uint32Array]> {
+  let rest = all
+  for (const [index, matchers] of [...selectors, []].entries()) {
+    if (rest.length === 0) return
+    const { inside, outside } = partition(rest, matchers.length === 0 ? rest : select(matchers))
+    rest = outside
+    if (inside.length > 0) yield [index, inside]
+  }
+}
+
+/** Divides `series` by whether they are among `others`. Both are ascending. */
+function partition(series: Uint32Array, others: Uint32Array): Readonly<{ inside: Uint32Array; outside: Uint32Array }> {
+  const inside = new Uint32Array(Math.min(series.length, others.length))
+  const outside = new Uint32Array(series.length)
+  let insideCount = 0
+  let outsideCount = 0
+  let at = 0
+  for (const one of series) {
+    while (at < others.length && others[at]! < one) at++
+    if (others[at] === one) inside[insideCount++] = one
+    else outside[outsideCount++] = one
+  }
+  return { inside: inside.subarray(0, insideCount), outside: outside.subarray(0, outsideCount) }
+}
+
+/** Those of the ascending `series` that are in the ascending `all`. */
+export function among(all: Uint32Array, series: Uint32Array): Uint32Array {
+  let low = 0
+  return series.filter((one) => {
+    for (let high = all.length; low < high;) {
+      const middle = (low + high) >>> 1
+      if (all[middle]! < one) low = middle + 1
+      else high = middle
+    }
+    return all[low] === one
+  })
+}
+
+/**
+ * Draws the series of a group that are read: one from each of equal stretches, so that all its parts are represented.
+ * @param total the number of series in all groups.
+ */
+export function drawSeries(group: Uint32Array, total: number, options: GroupOptions, rng: Rng): number[] {
+  const share = Math.ceil((options.measuredMax * group.length) / total)
+  const count = Math.min(group.length, Math.max(measuredMin[options.grouping.kind], share))
+  const stride = group.length / count
+  return Array.from({ length: count }, (_, i) => group[Math.floor((i + rng.next()) * stride)]!)
+}

@@ -1,0 +1,130 @@
+// Measures each group of a head's series, and the rate at which it will fill blocks. A few samples of each series are
+// enough for that, so a new server has a forecast after some scrapes.
+import { seededRng } from '../../../core/base/rng.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import { metricNameLabel } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { sampleCount } from '../chunks/decode.ts'
+import { headChunks } from '../head/chunks.ts'
+import type { Head } from '../head/head.ts'
+import { selectSeries } from '../head/select.ts'
+import {
+  among,
+  drawSeries,
+  firstMatches,
+  groupsMax,
+  type GroupKey,
+  type GroupOptions,
+  type GroupPart,
+} from './groups.ts'
+
+/** The rates are those of the series that still get samples. */
+export type HeadPart = Omit<GroupPart, 'denseBytes'> &
+  Readonly<{
+    samplesPerMs: number
+    /** The growth of plain blocks, without `repeatedBytes`. */
+    bytesPerMs: number
+  }>
+
+/** Without the groups that have no series in the head. */
+export type HeadParts = readonly (readonly [GroupKey, HeadPart])[]
+
+/** The number of samples, the first sample, and the first difference of times. */
+const chunkHeaderBytes = 18
+/** Length, encoding and checksum in the segment, and the chunk's entry in the index. */
+const chunkFrameBytes = 14
+/** What a series takes in a block's index: its entry, its place in posting lists, and its share of the symbols. */
+const indexCost = { series: 24, label: 7 } as const
+/** A series has ended if it has had no sample for this long, and for two of its intervals. */
+const idleMsMin = 300_000
+
+/**
+ * Takes a step for each series that it reads. It needs no view of the head: a series that is removed meanwhile has no
+ * chunks, and one that takes its number hardly changes an estimate.
+ */
+export function* measureHeadGroups(head: Head, options: GroupOptions, nowMs: number): Steps<HeadParts> {
+  const rng = seededRng(1)
+  const select = (matchers: readonly Matcher[]): Uint32Array => selectSeries(head, compileMatchers(matchers), null)
+  const all = select(options.scope)
+
+  function* byMetric(): Iterable<[GroupKey, Uint32Array]> {
+    const { pairs, postings } = head
+    // Ids of pairs may be reused during a pause, so the names are read first
+    const names = pairs
+      .pairsOf(metricNameLabel)
+      .slice(0, groupsMax)
+      .map((pair) => pairs.value(pair))
+    for (const name of names) {
+      const pair = pairs.find(metricNameLabel, name)
+      if (pair !== -1) yield [name, among(all, Uint32Array.from(postings.list(pair)))]
+    }
+  }
+
+  const { grouping } = options
+  const groups = grouping.kind === 'metric' ? byMetric() : firstMatches(grouping.selectors, all, select)
+  const parts: [GroupKey, HeadPart][] = []
+  for (const [key, group] of groups) {
+    yield
+    if (group.length === 0) continue
+    const drawn = drawSeries(group, all.length, options, rng)
+    let sum = emptyHeadPart
+    for (const series of drawn) {
+      yield
+      sum = addHeadParts(sum, measureSeries(head, series, { nowMs, weight: group.length / drawn.length }))
+    }
+    parts.push([key, { ...sum, series: group.length }])
+  }
+  return parts
+}
+
+/** @param weight the number of series for which this one stands. */
+function measureSeries(head: Head, series: number, { nowMs, weight }: { nowMs: number; weight: number }): HeadPart {
+  const chunks = head.alive[series] === 1 ? headChunks(head, series, -Infinity, Infinity) : []
+  if (chunks.length === 0) return emptyHeadPart
+
+  const samples = chunks.reduce((sum, { encoding, bytes }) => sum + sampleCount(encoding, bytes), 0)
+  const dataBytes = chunks.reduce((sum, { bytes }) => sum + bytes.length, 0)
+  const indexBytes = indexCost.series + head.pairsOf(series).length * indexCost.label
+  const bytes = dataBytes + chunks.length * chunkFrameBytes + indexBytes
+  const oldestMs = chunks[0]!.minTime
+  const newestMs = chunks.at(-1)!.maxTime
+  const stored = { ...emptyHeadPart, samples: weight * samples, bytes: weight * bytes, oldestMs }
+
+  const intervalMs = samples > 1 ? (newestMs - oldestMs) / (samples - 1) : 0
+  const hasEnded = head.isStaleSeries(series) || nowMs - newestMs > Math.max(idleMsMin, 2 * intervalMs)
+  if (hasEnded) return stored
+  if (intervalMs === 0) return { ...stored, repeatedBytes: weight * indexBytes }
+
+  // The header of a chunk that has just begun is spread over the samples that the chunk will have
+  const { samplesPerChunk, chunkRangeMs } = head.options
+  const chunkSamples = Math.max(1, Math.min(samplesPerChunk, chunkRangeMs / intervalMs))
+  const laterBytes = Math.max(0, dataBytes - chunks.length * chunkHeaderBytes) / Math.max(1, samples - chunks.length)
+  const bytesPerSample = (chunkHeaderBytes + chunkFrameBytes + laterBytes * (chunkSamples - 1)) / chunkSamples
+  return {
+    ...stored,
+    repeatedBytes: weight * indexBytes,
+    samplesPerMs: weight / intervalMs,
+    bytesPerMs: (weight * bytesPerSample) / intervalMs,
+  }
+}
+
+export const emptyHeadPart: HeadPart = {
+  series: 0,
+  samples: 0,
+  bytes: 0,
+  repeatedBytes: 0,
+  oldestMs: Infinity,
+  samplesPerMs: 0,
+  bytesPerMs: 0,
+}
+
+export const addHeadParts = (a: HeadPart, b: HeadPart): HeadPart => ({
+  series: a.series + b.series,
+  samples: a.samples + b.samples,
+  bytes: a.bytes + b.bytes,
+  repeatedBytes: a.repeatedBytes + b.repeatedBytes,
+  oldestMs: Math.min(a.oldestMs, b.oldestMs),
+  samplesPerMs: a.samplesPerMs + b.samplesPerMs,
+  bytesPerMs: a.bytesPerMs + b.bytesPerMs,
+})

@@ -1,0 +1,156 @@
+// Measures groups of series in many blocks, with a bound on the work: of very many blocks, some are read, and each of
+// the others is assumed to be divided like the nearest one that was read.
+import { largest } from '../../../core/base/extremes.ts'
+import { seededRng } from '../../../core/base/rng.ts'
+import type { BlockFacts } from './contents.ts'
+import { drawBySize } from './draw.ts'
+import { groupsMax, type GroupKey, type GroupOptions, type GroupPart } from './groups.ts'
+import type { HeadPart } from './head-groups.ts'
+
+export type BlockGroups = Readonly<{ sizeBytes: number; parts: ReadonlyMap<GroupKey, GroupPart> }>
+
+/** `groups` are those of another block if `isRead` is false. */
+export type GroupedBlock = BlockFacts & Readonly<{ groups: BlockGroups; isRead: boolean }>
+
+export type GroupTotal = Readonly<{
+  /** The most that were stored for one time, in the head or in blocks. */
+  series: number
+  headSeries: number
+  /** In blocks and head. */
+  bytes: number
+  /** Infinity without samples. */
+  oldestMs: number
+}>
+
+export type StoredGroups = Readonly<{
+  /** Without the groups that have no series. */
+  totals: ReadonlyMap<GroupKey, GroupTotal>
+  /** Oldest first. `partOf` gives a group's part of each. Empty if no block could be read. */
+  blocks: readonly GroupedBlock[]
+  head: ReadonlyMap<GroupKey, HeadPart>
+  /** Whether all blocks were read and no group was left out, so that an absent group surely has no series. */
+  isComplete: boolean
+}>
+
+/** So many blocks are read at most. A block has thousands of metrics, and some series of each are read. */
+export const blocksMax = { metric: 32, firstMatch: 256 } as const
+/** The series that are read in all blocks together, and those of each group that are encoded. */
+const measuredMax = 32_000
+const encodedMax = 200
+
+/** @param share the block's share of the bytes of all blocks. */
+export function blockOptions(
+  { grouping, scope, estimatesDense }: Pick<GroupOptions, 'grouping' | 'scope'> & Readonly<{ estimatesDense: boolean }>,
+  share: number,
+): GroupOptions {
+  // A new block is a small share of all, but the growth is measured in such blocks
+  const weight = Math.min(1 / 8, Math.max(1 / 64, share || 0))
+  return {
+    grouping,
+    scope,
+    measuredMax: Math.ceil(weight * measuredMax),
+    encodedMax: estimatesDense ? Math.ceil(weight * encodedMax) : 0,
+  }
+}
+
+/**
+ * @param readMax one of `blocksMax`.
+ * @param read resolves to null if the block cannot be read. It is called for one block at a time.
+ */
+export async function measureStoredGroups(
+  { blocks, head }: Readonly<{ blocks: readonly BlockFacts[]; head: ReadonlyMap<GroupKey, HeadPart> }>,
+  readMax: number,
+  read: (block: BlockFacts) => Promise<BlockGroups | null>,
+): Promise<StoredGroups> {
+  const known = new Map<BlockFacts, BlockGroups>()
+  for (const block of chooseBlocks(blocks, readMax)) {
+    const groups = await read(block)
+    if (groups !== null) known.set(block, groups)
+  }
+
+  const candidates = [...known.keys()]
+  const grouped = (known.size === 0 ? [] : blocks)
+    .map((block) => ({
+      ...block,
+      groups: known.get(block) ?? known.get(nearest(block, candidates))!,
+      isRead: known.has(block),
+    }))
+    .sort((a, b) => a.startMs - b.startMs)
+  const totals = totalsOf(grouped, head)
+  return { totals, blocks: grouped, head, isComplete: known.size === blocks.length && totals.size < groupsMax }
+}
+
+/** A group's part of a block; undefined if it has none. */
+export function partOf(block: GroupedBlock, key: GroupKey): GroupPart | undefined {
+  const part = block.groups.parts.get(key)
+  if (part === undefined) return undefined
+  // Also a block that was read may count only in part, after a split or a repair
+  const scale = block.bytes / block.groups.sizeBytes
+  return {
+    series: block.isRead ? Math.round(part.series * scale) : part.series,
+    samples: part.samples * scale,
+    bytes: part.bytes * scale,
+    repeatedBytes: part.repeatedBytes * (block.isRead ? scale : Math.min(1, scale)),
+    denseBytes: part.denseBytes === null || block.isDense ? null : part.denseBytes * scale,
+    oldestMs: block.isRead ? part.oldestMs : block.startMs,
+  }
+}
+
+/** The newest blocks show the growth, and the oldest ones go first. The others are drawn by their size. */
+function chooseBlocks(blocks: readonly BlockFacts[], count: number): Set<BlockFacts> {
+  if (blocks.length <= count) return new Set(blocks)
+  const byTime = blocks.toSorted((a, b) => a.endMs - b.endMs)
+  const atEachEnd = Math.ceil(count / 4)
+  // Shards have different series, so each must get its share of the draws
+  const between = byTime.slice(atEachEnd, -atEachEnd).sort((a, b) => (a.shard ?? -1) - (b.shard ?? -1))
+  const drawn = drawBySize(between, count - 2 * atEachEnd, seededRng(1))
+  return new Set([...byTime.slice(0, atEachEnd), ...drawn.keys(), ...byTime.slice(-atEachEnd)])
+}
+
+/** Prefers blocks of the same shard, because they have the same series. */
+function nearest(block: BlockFacts, candidates: readonly BlockFacts[]): BlockFacts {
+  const ofShard = candidates.filter(({ shard }) => shard === block.shard)
+  const distanceMs = ({ endMs }: BlockFacts): number => Math.abs(endMs - block.endMs)
+  return (ofShard.length > 0 ? ofShard : candidates).reduce((a, b) => (distanceMs(b) < distanceMs(a) ? b : a))
+}
+
+type Sums = { bytes: number; oldestMs: number; seriesByShard: Map<number | null, number> }
+
+function totalsOf(blocks: readonly GroupedBlock[], head: ReadonlyMap<GroupKey, HeadPart>): Map<GroupKey, GroupTotal> {
+  const sums = new Map<GroupKey, Sums>()
+  for (const [key, { bytes, oldestMs }] of head) sums.set(key, { bytes, oldestMs, seriesByShard: new Map() })
+
+  for (const block of joinUnread(blocks)) {
+    for (const key of block.groups.parts.keys()) {
+      if (!sums.has(key) && sums.size >= groupsMax) continue
+      const { series, bytes, oldestMs } = partOf(block, key)!
+      const sum = sums.get(key) ?? { bytes: 0, oldestMs: Infinity, seriesByShard: new Map<number | null, number>() }
+      sum.bytes += bytes
+      sum.oldestMs = Math.min(sum.oldestMs, oldestMs)
+      if (block.isRead) sum.seriesByShard.set(block.shard, Math.max(series, sum.seriesByShard.get(block.shard) ?? 0))
+      sums.set(key, sum)
+    }
+  }
+
+  const totals = new Map<GroupKey, GroupTotal>()
+  for (const [key, { bytes, oldestMs, seriesByShard }] of sums) {
+    // A foreign block has the series of all shards
+    const foreign = seriesByShard.get(null) ?? 0
+    const ofShards = seriesByShard.values().reduce((sum, series) => sum + series, 0) - foreign
+    const headSeries = head.get(key)?.series ?? 0
+    totals.set(key, {
+      series: largest([headSeries, foreign, ofShards]),
+      headSeries,
+      bytes: Math.round(bytes),
+      oldestMs,
+    })
+  }
+  return totals
+}
+
+/** Treats the unread blocks with the same groups as one, so that their number does not multiply that of the groups. */
+function joinUnread(oldestFirst: readonly GroupedBlock[]): GroupedBlock[] {
+  const { read = [], unread = [] } = Object.groupBy(oldestFirst, ({ isRead }) => (isRead ? 'read' : 'unread'))
+  const alike = Map.groupBy(unread, ({ groups }) => groups).values()
+  return [...read, ...alike.map((some) => some.reduce((a, b) => ({ ...a, bytes: a.bytes + b.bytes })))]
+}
