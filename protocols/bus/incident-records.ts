@@ -9,7 +9,7 @@
 import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
 import { crc32c } from '../../src/core/base/crc32c.ts'
 import type { Labels } from '../../src/core/model/labels.ts'
-import type { EndReason } from '../http/incidents.ts'
+import type { DataEnd, EndReason } from '../http/incidents.ts'
 
 /**
  * The reason `duplicate` means that two nodes began an incident for the same alert. `atMs` is then the start of the
@@ -77,6 +77,14 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
  */
 export type RecordedDeployment = Readonly<{ atMs: number; text: string; labels: Labels }>
 
+/** Explains the resolution at `endMs`. It does not apply to a later end of an incident that was reopened. */
+export type RecordedDataEnd = Readonly<{
+  endMs: number
+  cause: DataEnd['cause']
+  target: Labels
+  hasOtherTargets: boolean
+}>
+
 /** Its labels and its start identify an incident. src/analysis/incidents/incident.ts merges the other fields. */
 export type IncidentRecord = Readonly<{
   labels: Labels
@@ -99,6 +107,8 @@ export type IncidentRecord = Readonly<{
    * event, but ignores further elements of a row.
    */
   deployments?: readonly RecordedDeployment[]
+  /** Follows the status in a row, where release 0.8 ignores it. That release fails on an unknown kind of event too. */
+  dataEnd?: RecordedDataEnd
 }>
 
 /**
@@ -137,7 +147,14 @@ const eventFields: Readonly<Record<RecordedEvent['kind'], readonly string[]>> = 
 type EventRow = readonly [number, RecordedEvent['kind'], ...unknown[]]
 type RuleRow = readonly [expr: string, forMs: number, group: string, file: string, value: string]
 type DetailsRow = readonly [rank: number, annotations: Labels, generatorUrl: string, rule: RuleRow | null]
-type StatusRow = readonly [version: number, ruleKey: string, reason: IncidentEnd['reason'] | null, endMs: number]
+type DataEndRow = readonly [endMs: number, cause: DataEnd['cause'], target: Labels, hasOtherTargets: boolean]
+type StatusRow = readonly [
+  version: number,
+  ruleKey: string,
+  reason: IncidentEnd['reason'] | null,
+  endMs: number,
+  dataEnd?: DataEndRow,
+]
 type DeploymentRow = readonly [atMs: number, text: string, labels: Labels]
 type IncidentRow = readonly [
   labels: Labels,
@@ -161,6 +178,10 @@ export function detailsRow({ rank, annotations, generatorUrl, rule }: IncidentDe
   return [rank, annotations, generatorUrl, rule && [rule.expr, rule.forMs, rule.group, rule.file, rule.value]]
 }
 
+export function dataEndRow({ endMs, cause, target, hasOtherTargets }: RecordedDataEnd): DataEndRow {
+  return [endMs, cause, target, hasOtherTargets]
+}
+
 function rowOf({
   labels,
   startMs,
@@ -173,8 +194,10 @@ function rowOf({
   events,
   isShortened,
   deployments = [],
+  dataEnd,
 }: IncidentRecord): IncidentRow {
-  const statusRow: StatusRow = [status.version, status.ruleKey, status.end?.reason ?? null, status.end?.atMs ?? 0]
+  const statusFields = [status.version, status.ruleKey, status.end?.reason ?? null, status.end?.atMs ?? 0] as const
+  const statusRow: StatusRow = dataEnd === undefined ? statusFields : [...statusFields, dataEndRow(dataEnd)]
   const deploymentRows = deployments.map((one): DeploymentRow => [one.atMs, one.text, one.labels])
   return [
     labels,
@@ -199,6 +222,10 @@ function eventOf([atMs, kind, ...values]: EventRow): RecordedEvent {
 
 const deploymentOf = ([atMs, text, labels]: DeploymentRow): RecordedDeployment => ({ atMs, text, labels })
 
+function dataEndOf([endMs, cause, target, hasOtherTargets]: DataEndRow): RecordedDataEnd {
+  return { endMs, cause, target, hasOtherTargets }
+}
+
 function recordOf([
   labels,
   startMs,
@@ -212,7 +239,7 @@ function recordOf([
   isShortened,
   ...deploymentRows
 ]: IncidentRow): IncidentRecord {
-  const [version, ruleKey, reason, atMs] = statusRow
+  const [version, ruleKey, reason, atMs, dataEnd] = statusRow
   const [rank, annotations, generatorUrl, ruleRow] = row
   const rule = ruleRow && {
     expr: ruleRow[0],
@@ -234,6 +261,7 @@ function recordOf([
     addedLabels,
     events: events.map(eventOf),
     isShortened,
+    ...(dataEnd !== undefined && { dataEnd: dataEndOf(dataEnd) }),
   }
   return deploymentRows.length === 0 ? record : { ...record, deployments: deploymentRows.map(deploymentOf) }
 }

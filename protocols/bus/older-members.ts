@@ -55,6 +55,8 @@ export const firstFormats = {
   localInstances: 7,
   /** Samples of HA pairs are judged by the rule of releases 0.3 to 0.8 (older-origins.ts). */
   pairLookups: 7,
+  /** Incidents do not say that their data ended. Such a node drops that fact, and would fetch them again and again. */
+  dataEnds: 7,
 } as const
 export type Capability = keyof typeof firstFormats
 

@@ -1,6 +1,6 @@
 // An incident in words and as Markdown, for the API and for its page. Texts of users are escaped, so they stay text
 // wherever it is pasted.
-import type { Incident, IncidentEvent } from './incidents.ts'
+import type { DataEnd, Incident, IncidentEvent } from './incidents.ts'
 
 /** The server and the browser each have their own code for time zones and labels. */
 export type Format = Readonly<{
@@ -63,6 +63,34 @@ const endTexts = {
   unknown: 'Ended at about this time',
 }
 
+/** Such as `web2:9100 (node) went down`. */
+export function dataEndText({ cause, target, hasOtherTargets }: DataEnd): string {
+  const { instance = 'a target', job } = target
+  const name = job === undefined ? instance : `${instance} (${job})`
+  if (cause === 'down') return `${name}${hasOtherTargets ? ' and other targets' : ''} went down`
+  return hasOtherTargets ? `${name} and other targets are no longer scraped` : `${name} is no longer scraped`
+}
+
+/**
+ * A notification is about a group of alerts, and so is the Alertmanager's reason for it. These reasons explain why a
+ * firing alert is in a notification other than the first.
+ */
+const reasonTexts: Readonly<Record<string, string>> = {
+  'first notification': '',
+  'new alerts added': ', in an update with the new alerts of its group',
+  'some alerts resolved': ', in an update about other alerts of its group',
+  'repeat interval elapsed': ', as a reminder',
+}
+
+function notificationText(event: Extract<IncidentEvent, { kind: 'notified' }>): string {
+  const { receiver, integration, status, outcome, detail, reason = detail, error = '' } = event
+  const message = `${receiver} (${integration}) that it is ${status}`
+  if (outcome === 'failed') return `Failed to notify ${message}${detail === '' ? '' : `: ${detail}`}`
+
+  const why = status === 'firing' ? (reasonTexts[reason] ?? `: ${reason}`) : ''
+  return `Notified ${message}${why}${error === '' ? '' : `. It was sent as plain text after: ${error}`}`
+}
+
 export function eventText(event: IncidentEvent, hasFired: boolean, format: Format): string {
   const part = (before: string, text: string): string => (text === '' ? '' : before + text)
   switch (event.kind) {
@@ -71,11 +99,10 @@ export function eventText(event: IncidentEvent, hasFired: boolean, format: Forma
     case 'fired':
       return 'Firing'
     case 'ended':
+      if (event.dataEnd !== undefined) return `Data ended: ${dataEndText(event.dataEnd)}. The problem may still exist`
       return hasFired || event.reason !== 'resolved' ? endTexts[event.reason] : 'Ended without firing'
-    case 'notified': {
-      const verb = event.outcome === 'sent' ? 'Notified' : 'Failed to notify'
-      return `${verb} ${event.receiver} (${event.integration}) that it is ${event.status}${part(': ', event.detail)}`
-    }
+    case 'notified':
+      return notificationText(event)
     case 'silenced':
       return `Silenced${part(' by ', event.createdBy)} until ${format.time(event.untilMs)}${part(': ', event.comment)}`
     case 'acknowledged':
@@ -85,19 +112,20 @@ export function eventText(event: IncidentEvent, hasFired: boolean, format: Forma
     case 'inhibited':
       return `Inhibited${Object.keys(event.by).length === 0 ? '' : ` by ${format.labels(event.by)}`}`
     case 'muted':
-      return `Muted by the time intervals ${event.intervals.join(', ')}`
+      return `Muted by the time interval${event.intervals.length === 1 ? '' : 's'} ${event.intervals.join(', ')}`
   }
 }
 
 /** @param url of the incident's page. */
 export function markdownOf(incident: Incident, format: Format, url: string, surroundings?: Surroundings): string {
-  const { labels, annotations, rule, value, firedMs, endMs, timeline } = incident
+  const { labels, annotations, rule, value, firedMs, endMs, failedReceivers, timeline } = incident
   const { related = [], elsewhere = [], notes = [] } = surroundings ?? {}
   const facts = [
     `- Labels: ${escaped(format.labels(labels))}`,
     ...(firedMs === null || endMs === null
       ? [`- State: ${incident.state}`]
       : [`- Fired for: ${format.duration(endMs - firedMs)}`]),
+    ...(failedReceivers === undefined ? [] : [`- Not delivered to: ${escaped(failedReceivers.join(', '))}`]),
     ...(value === null ? [] : [`- Value: ${value}`]),
     ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${escaped(text)}`),
     `- Link: <${url}>`,

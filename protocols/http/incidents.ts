@@ -13,6 +13,7 @@
 //   match[]      selectors such as {alertname="Down"}, of which one must match `labels`, with or without `addedLabels`
 //   receiver     only incidents of which this receiver was notified
 //   state        an IncidentState; may be repeated. Default: all but `cleared`
+//   undelivered  `true`: only incidents with `failedReceivers`
 
 type LabelSet = Readonly<Record<string, string>>
 
@@ -27,6 +28,18 @@ export type IncidentState = (typeof incidentStates)[number]
  * `unknown`: nobody saw the end, for example because the rule was removed. The time is then an estimate.
  */
 export type EndReason = 'resolved' | 'expired' | 'unknown'
+
+/**
+ * A rule has resolved its alert because the alert's data ended, so the problem may still exist. `down`: the scrapes of
+ * the target failed. `gone`: the target was removed, or the server that scrapes it stopped sending.
+ */
+export type DataEnd = Readonly<{
+  cause: 'down' | 'gone'
+  /** The labels of the target. */
+  target: LabelSet
+  /** Whether the same happened to further targets of the alert. */
+  hasOtherTargets: boolean
+}>
 
 export type ListedIncident = Readonly<{
   /** Permanent, the same on all nodes, and safe in a URL. */
@@ -49,9 +62,13 @@ export type ListedIncident = Readonly<{
   /** Both are null while it is active. */
   endMs: number | null
   endReason: EndReason | null
+  /** Only with the reason `resolved`. Missing after a real recovery. */
+  dataEnd?: DataEnd
   /** The receivers that were notified while it fired, and the number of these notifications in its timeline. */
   receivers: readonly string[]
   notifications: number
+  /** The receivers for which all notifications that it fires have failed. Missing if there are none. */
+  failedReceivers?: readonly string[]
   /** Who acknowledged it last; null if nobody did. */
   acknowledgedBy: string | null
   wasSilenced: boolean
@@ -96,7 +113,7 @@ export type NotificationCount = Readonly<{ count: number; lastMs: number | null;
 export type IncidentEvent = Readonly<{ atMs: number }> &
   (
     | Readonly<{ kind: 'pending' | 'fired' }>
-    | Readonly<{ kind: 'ended'; reason: EndReason }>
+    | Readonly<{ kind: 'ended'; reason: EndReason; dataEnd?: DataEnd }>
     | Readonly<{
         kind: 'notified'
         receiver: string
@@ -111,6 +128,9 @@ export type IncidentEvent = Readonly<{ atMs: number }> &
          * alerts.
          */
         detail: string
+        /** The two parts of `detail`. With the outcome `sent`, an error made it go out as plain text. */
+        reason?: string
+        error?: string
       }>
     /**
      * `untilMs` is the end of the silence after its last change. A tenant gets '' for the texts of a silence that is
@@ -135,6 +155,8 @@ export type IncidentCounts = Readonly<{
   incidents: number
   /** Those of which a receiver was notified. */
   paged: number
+  /** Those with `failedReceivers`. */
+  undelivered?: number
   /** Those that began to fire at night, and those of them that paged. */
   atNight: number
   pagedAtNight: number

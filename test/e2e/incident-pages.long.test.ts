@@ -202,7 +202,7 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await page.goto(`${site.url}/alert?${new URLSearchParams(paged.labels)}`)
     await eventually(rows).toEqual(both)
     await eventually(text).toMatch(
-      /is down[^]*that it is resolved[^]*that it is firing[^]*Shortly before[^]*1\.41 → 1\.42[^]*It fired 2 times/,
+      /is down[^]*that it is firing[^]*that it is resolved[^]*Shortly before[^]*1\.41 → 1\.42[^]*It fired 2 times/,
     )
     await page.getByRole('link', { name: 'Runbook', exact: true }).waitFor()
     await inspect('alert-resolved')

@@ -19,6 +19,7 @@ import type { RuleFlags, RuleGroup } from './options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from './querying.ts'
 import type { RuleRecords } from './records.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
+import type { SeriesNeed } from './selectors/needs.ts'
 import type { Uptime } from './uptime.ts'
 import type { WarmUp } from './warm-up.ts'
 
@@ -32,6 +33,8 @@ export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: 
 export type EvaluatedRule = Readonly<{
   record: Pick<RecordEntry, 'id' | 'identity'>
   expr: string
+  /** The series without which the expression has no result. Parses it again. */
+  need: () => SeriesNeed
   forMs: number
   group: string
   file: string

@@ -15,9 +15,11 @@ import {
 } from '../../../protocols/bus/rule-records.ts'
 import { shifted, type Alert } from './alerting-rule.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
+import { readExpression } from './expression.ts'
 import type { RuleGroup } from './options.ts'
 import { addressesOf } from './records.ts'
 import type { Rule } from './rule-state.ts'
+import { needOf } from './selectors/needs.ts'
 
 /**
  * If the wall clock moves by more than this against the monotonic one, it was set, or the machine slept.
@@ -164,6 +166,7 @@ export class GroupRecords {
     incidents?.evaluated({
       record,
       expr,
+      need: () => needOf(readExpression(expr, this.#environment.features).expr),
       forMs: alerting.options.forMs,
       group,
       file,

@@ -138,14 +138,14 @@ export class AlertmanagerFacts {
     }
   }
 
-  /** Each flush finds the same again, so only the first is recorded. */
+  /** Each flush finds the same again, so only the first is recorded. An incident that has ended gets none. */
   *suppressed({ atMs, inhibited, muted, mutedBy }: GroupSnapshot, alerts: readonly Alert[]): Steps {
     const events = new Map<string, RecordedEvent>()
     for (const { alert, by } of inhibited) events.set(alert.key, { kind: 'inhibited', atMs, by: by.source.labels })
     for (const { key } of muted) events.set(key, { kind: 'muted', atMs, intervals: mutedBy })
     for (const alert of alerts) {
       yield
-      const event = events.get(alert.identity.key)
+      const event = isResolved(alert, atMs) ? undefined : events.get(alert.identity.key)
       const entry = event && this.#incidentOf(alert)
       if (entry !== undefined) this.#add(entry, event!, (known) => known.some((one) => hasSameCause(one, event!)))
     }

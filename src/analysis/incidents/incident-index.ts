@@ -1,7 +1,7 @@
 // What stays in memory of each incident: enough to filter and count, to find it in the file, and to compare nodes.
 import { checksumOf, type IncidentEnd, type IncidentRecord } from '../../../protocols/bus/incident-records.ts'
 import { labelValue, type Labels } from '../../core/model/labels.ts'
-import { hashOfTexts, printIncidentId, receiversOf } from './incident.ts'
+import { failedReceiversOf, hashOfTexts, printIncidentId, receiversOf } from './incident.ts'
 
 /**
  * The incidents with the same labels, by start. The labels are JSON, because an array of texts takes three times the
@@ -20,6 +20,7 @@ export type Traits = Readonly<{
   detailRank: number
   addedLabels: Labels
   receivers: readonly string[]
+  failedReceivers: readonly string[]
 }>
 
 export type IndexEntry = {
@@ -186,6 +187,7 @@ export function traitsOf(record: IncidentRecord): Traits {
     detailRank: details.rank,
     addedLabels,
     receivers: receiversOf(record),
+    failedReceivers: failedReceiversOf(record),
   }
 }
 

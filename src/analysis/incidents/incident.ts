@@ -4,11 +4,13 @@
 //
 // An incident is one alert from its start to its end. Its id consists of the hash of its labels and its start.
 import {
+  dataEndRow,
   detailsRow,
   eventRow,
   type IncidentDetails,
   type IncidentRecord,
   type IncidentStatus,
+  type RecordedDataEnd,
   type RecordedDeployment,
   type RecordedEvent,
 } from '../../../protocols/bus/incident-records.ts'
@@ -77,6 +79,9 @@ function compareStatuses(a: IncidentStatus, b: IncidentStatus): number {
 const compareDetails = (a: IncidentDetails, b: IncidentDetails): number =>
   a.rank - b.rank || compareText(JSON.stringify(detailsRow(a)), JSON.stringify(detailsRow(b)))
 
+const compareDataEnds = (a: RecordedDataEnd, b: RecordedDataEnd): number =>
+  a.endMs - b.endMs || compareText(JSON.stringify(dataEndRow(a)), JSON.stringify(dataEndRow(b)))
+
 const greater = <T>(a: T, b: T, compare: (a: T, b: T) => number): T => (compare(a, b) >= 0 ? a : b)
 
 function mergeEvents(all: readonly RecordedEvent[]): RecordedEvent[] {
@@ -109,6 +114,7 @@ function mergeDeployments(
 export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRecord {
   const events = mergeEvents([...a.events, ...b.events])
   const deployments = [...(a.deployments ?? []), ...(b.deployments ?? [])]
+  const dataEnd = a.dataEnd && b.dataEnd ? greater(a.dataEnd, b.dataEnd, compareDataEnds) : (a.dataEnd ?? b.dataEnd)
   const dropped = events.splice(eventsMax / 2, Math.max(0, events.length - eventsMax))
   return {
     labels: a.labels,
@@ -122,6 +128,7 @@ export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRe
     events,
     isShortened: a.isShortened || b.isShortened || dropped.length > 0,
     ...(deployments.length > 0 && { deployments: mergeDeployments(deployments, a) }),
+    ...(dataEnd !== undefined && { dataEnd }),
   }
 }
 
@@ -131,6 +138,12 @@ export const isPage = (event: RecordedEvent): event is Extract<RecordedEvent, { 
 /** The receivers that were notified while it fired, sorted. */
 export const receiversOf = ({ events }: IncidentRecord): string[] =>
   [...new Set(events.filter(isPage).map(({ receiver }) => receiver))].sort(compareText)
+
+/** The receivers for which all notifications that it fires have failed, sorted. */
+export function failedReceiversOf(record: IncidentRecord): string[] {
+  const tried = record.events.flatMap((one) => (one.kind === 'notified' && one.status === 'firing' ? one.receiver : []))
+  return [...new Set(tried).difference(new Set(receiversOf(record)))].sort(compareText)
+}
 
 /** Whether two events report the same inhibition or mute intervals. Each node records these at a time of its own. */
 export function hasSameCause(a: RecordedEvent, b: RecordedEvent): boolean {

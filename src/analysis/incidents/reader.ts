@@ -25,7 +25,7 @@ import { incidentsFromSamples, type SampleSource } from './from-samples.ts'
 import { idOf, labelsOf, traitsOf, type IndexEntry, type Traits } from './incident-index.ts'
 import { hashOfTexts, parseIncidentId } from './incident.ts'
 import type { IncidentStore } from './store.ts'
-import { summarize, type CountedIncident } from './summary.ts'
+import { summarize, type CountedIncident, type Deliveries } from './summary.ts'
 import { listedIncident, stateOf, wholeIncident } from './view.ts'
 
 export type IncidentFilter = Readonly<{
@@ -36,6 +36,8 @@ export type IncidentFilter = Readonly<{
   /** '' for any. */
   receiver: string
   states: readonly IncidentState[]
+  /** Only incidents with a receiver that could not be notified; with `receiver`, that one. */
+  isUndelivered: boolean
 }>
 
 export type ReaderDependencies = Readonly<{
@@ -147,7 +149,9 @@ export class IncidentReader {
   }
 
   async summary(filter: IncidentFilter, zone: TimeZone): Promise<IncidentSummary> {
-    return this.#inSlices(summarize(await this.#find(filter), (traits) => this.#receiversOf(traits), zone, this.#nowMs))
+    return this.#inSlices(
+      summarize(await this.#find(filter), (traits) => this.#deliveriesOf(traits), zone, this.#nowMs),
+    )
   }
 
   notifications(filter: IncidentFilter): Promise<NotificationCount> {
@@ -157,7 +161,7 @@ export class IncidentReader {
 
   *#countNotifications(filter: IncidentFilter): Steps<NotificationCount> {
     const paged = (yield* this.#findRecorded(filter, labelTest(filter))).filter(
-      ({ traits }) => this.#receiversOf(traits).length > 0,
+      ({ traits }) => this.#deliveriesOf(traits).receivers.length > 0,
     )
 
     const sent = new Set<string>()
@@ -222,8 +226,14 @@ export class IncidentReader {
     return this.#deps.hidesAlertmanager === true && source === 'posted'
   }
 
-  #receiversOf({ receivers }: Traits): readonly string[] {
-    return this.#deps.hidesAlertmanager === true ? [] : receivers
+  #deliveriesOf(traits: Traits): Deliveries {
+    return this.#deps.hidesAlertmanager === true ? { receivers: [], failedReceivers: [] } : traits
+  }
+
+  #matchesDeliveries(traits: Traits, { receiver, isUndelivered }: IncidentFilter): boolean {
+    const { receivers, failedReceivers } = this.#deliveriesOf(traits)
+    if (receiver === '') return !isUndelivered || failedReceivers.length > 0
+    return (isUndelivered ? failedReceivers : receivers).includes(receiver)
   }
 
   async #getSampled(hash: string, startMs: number): Promise<Incident | null> {
@@ -264,7 +274,7 @@ export class IncidentReader {
   async #find(filter: IncidentFilter): Promise<(IndexEntry | Sampled)[]> {
     const matches = labelTest(filter)
     // Samples do not say who was notified, so they never match a receiver
-    const sampled = filter.receiver === '' ? await this.#findSampled(filter, matches) : []
+    const sampled = filter.receiver === '' && !filter.isUndelivered ? await this.#findSampled(filter, matches) : []
     const recorded = await this.#inSlices(this.#findRecorded(filter, matches))
     this.#warnOfEvictions(filter)
     return [...recorded, ...sampled]
@@ -272,7 +282,7 @@ export class IncidentReader {
 
   *#findRecorded(filter: IncidentFilter, matches: (labels: Labels) => boolean): Steps<IndexEntry[]> {
     const { store, scope } = this.#deps
-    const { endMs, selectors, receiver, states } = filter
+    const { endMs, selectors, states } = filter
     const startMs = Math.max(filter.startMs, this.#nowMs - store.options.retentionMs)
     const needsLabels = scope !== null || selectors.length > 0
 
@@ -287,7 +297,7 @@ export class IncidentReader {
         const { addedLabels: added, endReason } = entry.traits
         if (entry.startMs > endMs || (entry.endMs ?? Infinity) < startMs || endReason === 'duplicate') continue
         if (!states.includes(stateOf(entry)) || this.#isHidden(entry.traits)) continue
-        if (receiver !== '' && !this.#receiversOf(entry.traits).includes(receiver)) continue
+        if (!this.#matchesDeliveries(entry.traits, filter)) continue
 
         if (needsLabels && tested?.added !== added) {
           labels ??= labelsOf(series)

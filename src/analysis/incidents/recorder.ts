@@ -27,13 +27,19 @@ export type RuleSlots = () => Iterable<
   Readonly<{ record: EvaluatedRule['record']; slotMs: number; isOutdated: () => boolean }>
 >
 
+export type RecorderDependencies = AlertmanagerFactsDependencies &
+  Readonly<{
+    /** Gets each evaluation once its incidents are in the store. */
+    afterRecording?: RuleRecorder
+  }>
+
 /** Limits the alerts that queued work refers to. */
 const queuedAlertsMax = 500_000
 /** A file may be unreadable for days, and the queue must not take the memory that paging needs. */
 const unreadableQueuedAlertsMax = 5_000
 
 export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
-  readonly #deps: AlertmanagerFactsDependencies
+  readonly #deps: RecorderDependencies
   readonly #facts: AlertmanagerFacts
   #alertmanager: RecordedAlertmanager | null = null
   #queue: Steps<unknown>[] = []
@@ -43,7 +49,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   #orphans: ReadonlySet<IndexEntry> = new Set()
   #isClosed = false
 
-  constructor(deps: AlertmanagerFactsDependencies) {
+  constructor(deps: RecorderDependencies) {
     this.#deps = deps
     this.#facts = new AlertmanagerFacts(deps)
   }
@@ -57,11 +63,17 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   }
 
   evaluated(rule: EvaluatedRule): void {
-    const { store, tenantLabel } = this.#deps
+    const { store } = this.#deps
     // Most rules have no alerts. Queued work may still begin an incident, which this evaluation must end
     const isIdle = rule.alerts.length === 0 && this.#running === null && store.isLoaded
     if (isIdle && (store.index.active.size === 0 || !store.index.active.has(ruleKeyOf(rule.record)))) return
-    this.#enqueue(recordRule(store, rule, tenantLabel()), rule.alerts.length + 1)
+    this.#enqueue(this.#recordRule(rule), rule.alerts.length + 1)
+  }
+
+  *#recordRule(rule: EvaluatedRule): Steps {
+    const { store, tenantLabel, afterRecording } = this.#deps
+    yield* recordRule(store, rule, tenantLabel())
+    afterRecording?.evaluated(rule)
   }
 
   /** Takes new versions of the Alertmanager's alerts. */

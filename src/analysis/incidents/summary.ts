@@ -10,7 +10,9 @@ import type { TimeZone } from '../../core/base/time-zone.ts'
 import { compareText } from '../../core/model/labels.ts'
 import { idOf, type IndexEntry, type Traits } from './incident-index.ts'
 
-type Counts = { -readonly [Name in keyof IncidentCounts]: number }
+type Counts = { -readonly [Name in keyof IncidentCounts]-?: number }
+/** The receivers that were notified, and those that could not be. */
+export type Deliveries = Pick<Traits, 'receivers' | 'failedReceivers'>
 export type CountedIncident = Pick<IndexEntry, 'series' | 'startMs' | 'firedMs' | 'endMs' | 'traits'>
 
 const rulesMax = 1_000
@@ -18,6 +20,7 @@ const hourMs = 3_600_000
 const noCounts = (): Counts => ({
   incidents: 0,
   paged: 0,
+  undelivered: 0,
   atNight: 0,
   pagedAtNight: 0,
   short: 0,
@@ -40,7 +43,7 @@ function nightTest(zone: TimeZone): (ms: number) => boolean {
 
 export function* summarize(
   incidents: readonly CountedIncident[],
-  receiversOf: (traits: Traits) => readonly string[],
+  deliveriesOf: (traits: Traits) => Deliveries,
   zone: TimeZone,
   nowMs: number,
 ): Steps<IncidentSummary> {
@@ -57,13 +60,14 @@ export function* summarize(
     if (startMs > rule.last.startMs) rule.last = incident
 
     const firingMs = firedMs === null ? 0 : Math.max(0, (endMs ?? nowMs) - firedMs)
-    const receivers = receiversOf(traits)
+    const { receivers, failedReceivers } = deliveriesOf(traits)
     const paged = Number(receivers.length > 0)
     const atNight = Number(firedMs !== null && isNight(firedMs))
     const short = Number(firedMs !== null && endMs !== null && firingMs < shortIncidentMs)
     for (const counts of [total, rule.counts]) {
       counts.incidents++
       counts.paged += paged
+      counts.undelivered += Number(failedReceivers.length > 0)
       counts.atNight += atNight
       counts.pagedAtNight += paged * atNight
       counts.short += short

@@ -3,11 +3,17 @@
 // The record is that of an incident: one alert from its start to its end. A scope has the matchers that restrict a
 // tenant; null sees everything. An incident is `cleared` if it ended without having fired.
 import type { IncidentRecord, RecordedEvent } from '../../../protocols/bus/incident-records.ts'
-import type { Incident, IncidentEvent, IncidentState, ListedIncident } from '../../../protocols/http/incidents.ts'
+import type {
+  DataEnd,
+  Incident,
+  IncidentEvent,
+  IncidentState,
+  ListedIncident,
+} from '../../../protocols/http/incidents.ts'
 import { isRelated } from '../../../protocols/http/target-events.ts'
 import { labelsToObject } from '../../core/model/labels.ts'
 import type { Scope } from '../../core/model/scope.ts'
-import { hashOfTexts, hasSameCause, isPage, printIncidentId, receiversOf } from './incident.ts'
+import { failedReceiversOf, hashOfTexts, hasSameCause, isPage, printIncidentId, receiversOf } from './incident.ts'
 
 type SilenceEvent = Extract<RecordedEvent, { silenceId: string }>
 
@@ -22,6 +28,8 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
   // The clock may have been set back
   const endMs = status.end && Math.max(status.end.atMs, firedMs ?? startMs)
   const acknowledged = events.findLast((event): event is SilenceEvent => event.kind === 'acknowledged')
+  const dataEnd = dataEndOf(record, scope)
+  const failedReceivers = failedReceiversOf(record)
 
   return {
     id: printIncidentId(hashOfTexts(labels), record.startMs),
@@ -34,30 +42,44 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
     firedMs,
     endMs,
     endReason: status.end && (status.end.reason === 'duplicate' ? 'unknown' : status.end.reason),
+    ...(dataEnd !== null && { dataEnd }),
     receivers: receiversOf(record),
     notifications: events.filter(isPage).length,
+    ...(failedReceivers.length > 0 && { failedReceivers }),
     acknowledgedBy: acknowledged === undefined ? null : textsOf(acknowledged, scope).name,
     wasSilenced: events.some(({ kind }) => kind === 'silenced'),
   }
 }
 
+/** A tenant learns nothing of a target that is not its own. */
+function dataEndOf({ dataEnd, status: { end } }: IncidentRecord, scope: Scope | null): DataEnd | null {
+  if (dataEnd === undefined || end?.reason !== 'resolved' || end.atMs !== dataEnd.endMs) return null
+  const { cause, target, hasOtherTargets } = dataEnd
+  return scope?.includes(target) === false ? null : { cause, target: labelsToObject(target), hasOtherTargets }
+}
+
 export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs: number): Incident {
   const listed = listedIncident(record, scope)
-  const { startMs, firedMs, endMs, endReason } = listed
+  const { startMs, firedMs, endMs, endReason, dataEnd } = listed
   const { rule, generatorUrl } = record.details
 
   const stateChanges: IncidentEvent[] = []
   if (firedMs === null || firedMs > startMs) stateChanges.push({ kind: 'pending', atMs: startMs })
   if (firedMs !== null) stateChanges.push({ kind: 'fired', atMs: firedMs })
-  if (endMs !== null) stateChanges.push({ kind: 'ended', atMs: endMs, reason: endReason! })
+  if (endMs !== null) stateChanges.push({ kind: 'ended', atMs: endMs, reason: endReason!, ...(dataEnd && { dataEnd }) })
 
   // Each node records the same inhibition or mute at a time of its own, so only the first is shown
   const isFirstOfCause = (event: RecordedEvent, i: number): boolean =>
     !record.events.slice(0, i).some((earlier) => hasSameCause(earlier, event))
+  // A resolved alert stays in its group until the next flush. Its mute at that time is no event of the incident
+  const isMuteAfterEnd = ({ kind, atMs }: RecordedEvent): boolean =>
+    (kind === 'muted' || kind === 'inhibited') && atMs > (endMs ?? Infinity)
   const timeline = [
     ...stateChanges,
     ...silenceEvents(record.events, scope, endMs ?? nowMs),
-    ...record.events.filter(isFirstOfCause).flatMap((event) => shown(event, scope)),
+    ...record.events
+      .filter((event, i) => isFirstOfCause(event, i) && !isMuteAfterEnd(event))
+      .flatMap((event) => shown(event, scope)),
   ]
 
   return {
@@ -86,7 +108,7 @@ function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   const error = scope === null || alerts === 1 ? event.error : ''
   const success = error === '' ? reason : `${reason}, as plain text after: ${error}`
   const detail = outcome === 'failed' ? error : success
-  return [{ kind, atMs, receiver, integration, status, outcome, detail }]
+  return [{ kind, atMs, receiver, integration, status, outcome, detail, reason, error }]
 }
 
 /** The record has each version of a silence. Its last one says until when it lasted. */

@@ -70,6 +70,7 @@ export async function noisiestRules(incidents: IncidentsBackend, nowMs: number):
     endMs: nowMs,
     selectors: [],
     receiver: '',
+    isUndelivered: false,
     states: ['firing', 'resolved'] as const,
   }
   const { data, warnings } = await incidents.summary(

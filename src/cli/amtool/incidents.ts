@@ -1,5 +1,6 @@
 // `incident query`, `summary` and `show`: the record of incidents, which a Promhive server and its embedded
 // Alertmanager both offer.
+import { dataEndText } from '../../../protocols/http/incident-text.ts'
 import {
   incidentsPath,
   type IncidentList,
@@ -21,6 +22,7 @@ export type IncidentFlags = Readonly<{
   until: string
   receiver: string
   state: readonly string[]
+  undelivered: boolean
   limit: string
   after: string
   timezone: string
@@ -48,7 +50,7 @@ async function request<T>(session: Session, path: string, parameters: Parameters
 
 function filterOf(
   words: readonly string[],
-  { since, until, receiver, state }: IncidentFlags,
+  { since, until, receiver, state, undelivered }: IncidentFlags,
   session: Session,
 ): Parameters {
   const timeOf = (text: string): string => {
@@ -60,13 +62,26 @@ function filterOf(
   )
   const selector = matchers.length === 0 ? '' : `{${matchers.join(',')}}`
   const states = state.map((one) => ['state', one] as const)
-  return [['start', timeOf(since)], ['end', timeOf(until)], ['match[]', selector], ['receiver', receiver], ...states]
+  return [
+    ['start', timeOf(since)],
+    ['end', timeOf(until)],
+    ['match[]', selector],
+    ['receiver', receiver],
+    ['undelivered', undelivered ? 'true' : ''],
+    ...states,
+  ]
 }
 
 const zoneOf = ({ timezone }: Pick<IncidentFlags, 'timezone'>): string =>
   timezone || new Intl.DateTimeFormat().resolvedOptions().timeZone
 const table = (rows: readonly (readonly (string | number)[])[]): string =>
   layOutColumns(rows.map((row) => row.map((cell) => oneLine(String(cell))).join('\t')).join('\n'))
+
+function warnOfUndelivered(count: number, { io }: Session): void {
+  if (count === 0) return
+  const incidents = count === 1 ? 'one incident' : `${count} incidents`
+  io.printError(`Not delivered: the notifications of ${incidents} failed. \`incident show ID\` says why`)
+}
 
 export async function queryIncidents(
   words: readonly string[],
@@ -80,18 +95,31 @@ export async function queryIncidents(
   ] as const
   const list = await request<IncidentList>(session, '', [...filterOf(words, flags, session), ...page])
   if (json) return session.io.print(JSON.stringify(list))
-  const rowOf = ({ id, labels, state, startMs, firedMs, endMs, receivers }: ListedIncident): string[] => [
+  const rowOf = ({
+    id,
+    labels,
+    state,
+    startMs,
+    firedMs,
+    endMs,
+    dataEnd,
+    receivers,
+    failedReceivers = [],
+  }: ListedIncident): string[] => [
     id,
     labels['alertname'] ?? '',
-    state,
+    dataEnd === undefined ? state : 'data-ended',
     session.printer.date(new Date(firedMs ?? startMs).toISOString()),
     roundedDuration(Math.max(0, (endMs ?? session.nowMs()) - (firedMs ?? startMs))),
-    receivers.join(','),
+    [...receivers, ...failedReceivers.map((name) => `FAILED:${name}`)].join(','),
     printLabels(withLabel(labelsFromObject(labels), 'alertname', '')),
   ]
   session.io.print(
     table([['ID', 'Alertname', 'State', 'Since', 'Duration', 'Notified', 'Labels'], ...list.incidents.map(rowOf)]),
   )
+  for (const { id, dataEnd } of list.incidents)
+    if (dataEnd !== undefined) session.io.printError(oneLine(`The data of ${id} ended: ${dataEndText(dataEnd)}`))
+  warnOfUndelivered(list.incidents.filter(({ failedReceivers }) => failedReceivers !== undefined).length, session)
   if (list.next !== null) session.io.printError(`There are ${list.total} in all. The next page: --after=${list.next}`)
 }
 
@@ -115,6 +143,7 @@ export async function summarizeIncidents(
     roundedDuration(one.firingMs),
   ])
   session.io.print(table([['Alertname', 'Incidents', 'Paged', 'At night', 'Under 5m', 'Fired for'], ...rows]))
+  warnOfUndelivered(summary.total.undelivered ?? 0, session)
   if (summary.rulesLeftOut > 0) session.io.printError(`${summary.rulesLeftOut} more rules are counted in the total`)
 }
 

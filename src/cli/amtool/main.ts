@@ -392,6 +392,7 @@ function incidentCommands(incident: Command, verb: Verb): void {
       )
       .option('--until <time>', 'only incidents that were active until then', '')
       .option('-r, --receiver <name>', 'only incidents of which this receiver was notified', '')
+      .option('--undelivered', 'only incidents with a receiver that could not be notified', false)
       .addOption(
         new Option('--state <state>', 'pending, firing, resolved or cleared; may be repeated')
           .argParser(appendValue)

@@ -5,6 +5,7 @@ import type { IncidentRequest, IncidentsBackend, WithWarnings } from '../../web/
 import type { SeriesBackend } from '../../web/api/prometheus/series-routes.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import type { DataEndSource } from '../../analysis/incidents/find-data-end.ts'
 import type { DeploymentSource } from '../../analysis/incidents/find-deployments.ts'
 import type { SampleSource } from '../../analysis/incidents/from-samples.ts'
 import { incidentMarkdown } from '../../analysis/incidents/markdown.ts'
@@ -37,10 +38,10 @@ type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
  */
 const samplesMax = 20_000_000
 
-/** Also sets `incidents.deploymentSource`, through which the record finds deployments: changes of targets' versions. */
+/** Also sets `incidents.sampleSource`, through which the record finds deployments, and targets that went down. */
 export function incidentsBackend(deps: IncidentDependencies, series: Series): IncidentsBackend {
   if (!deps.settings.isAgent)
-    deps.incidents.deploymentSource = () => (deps.state() === 'ready' ? deploymentSource(deps.storage(), series) : null)
+    deps.incidents.sampleSource = () => (deps.state() === 'ready' ? sampleSource(deps, series) : null)
 
   // The server and its embedded Alertmanager both serve incidents, and may have different users. A client of one port
   // must not see the other's data if the other port would refuse its login. Each check takes an
@@ -94,10 +95,11 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
 }
 
 /** Reads the local samples of all tenants. */
-function deploymentSource(storage: Storage, series: Series): DeploymentSource {
+function sampleSource({ storage, settings }: IncidentDependencies, series: Series): DeploymentSource & DataEndSource {
   const cancellation = new Cancel()
   return {
-    ...selectorReads(shardsQueryable(storage), cancellation),
+    ...selectorReads(shardsQueryable(storage()), cancellation),
+    lookbackMs: settings.flags['query.lookback-delta'],
     select: sampleReader(series, { scope: null, cancellation }),
   }
 }
@@ -115,7 +117,7 @@ async function bucketWarnings(
 ): Promise<readonly string[]> {
   const hasBucket = flags['objstore.config'] !== '' || flags['objstore.config-file'] !== ''
   // Samples name no receivers, and are not needed for times that the record covers
-  if (!hasBucket || filter.receiver !== '' || filter.startMs >= recordedSinceMs) return []
+  if (!hasBucket || filter.receiver !== '' || filter.isUndelivered || filter.startMs >= recordedSinceMs) return []
 
   try {
     // The part of the range that precedes both the record and the local samples

@@ -4,13 +4,16 @@
 //
 // An incident also lists the deployments around it: changes of the `version` label in the build metrics of targets.
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
+import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { ClockSteps } from '../../alerting/alertmanager/alerts/clock-steps.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { clientBytes } from '../../core/base/memory/client-memory.ts'
 import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
+import { DataEndRecorder } from '../../analysis/incidents/data-end-recorder.ts'
 import { DeploymentRecorder } from '../../analysis/incidents/deployment-recorder.ts'
+import type { DataEndSource } from '../../analysis/incidents/find-data-end.ts'
 import type { DeploymentSource } from '../../analysis/incidents/find-deployments.ts'
 import { IncidentReader, type ReaderDependencies } from '../../analysis/incidents/reader.ts'
 import { IncidentRecorder, type RuleSlots } from '../../analysis/incidents/recorder.ts'
@@ -50,9 +53,10 @@ export class Incidents {
    * are created. Returns null while it is unknown which rules other nodes evaluate.
    */
   ruleSlots: () => RuleSlots | null = () => null
-  /** Reads the build metrics. Set when the API is created. Returns null while the storage is not ready. */
-  deploymentSource: () => DeploymentSource | null = () => null
+  /** Reads the samples around incidents. Set when the API is created. Returns null while the storage is not ready. */
+  sampleSource: () => (DeploymentSource & DataEndSource) | null = () => null
   readonly #deployments: DeploymentRecorder
+  readonly #dataEnds: DataEndRecorder
   readonly #ports: IncidentPorts
   readonly #tenantLabel: () => string
   readonly #clockSteps: ClockSteps
@@ -81,9 +85,17 @@ export class Incidents {
       sizeMax: Math.min(flags['incidents.max-size'], clientBytes(memory.limitBytes, 'incidents')),
     })
     this.#deployments = new DeploymentRecorder(this.store, scopeLabel)
+    this.#dataEnds = new DataEndRecorder(this.store, () =>
+      hiveSupports(hive, 'dataEnds') ? this.sampleSource() : null,
+    )
     // Whether the store has what other nodes have recorded. Until then, an incident that has ended may look active
     const isCurrent = (): boolean => hive === null || this.#exchange?.isCurrent === true
-    this.recorder = new IncidentRecorder({ store: this.store, tenantLabel: scopeLabel, isCurrent })
+    this.recorder = new IncidentRecorder({
+      store: this.store,
+      tenantLabel: scopeLabel,
+      isCurrent,
+      afterRecording: this.#dataEnds,
+    })
   }
 
   /**
@@ -120,7 +132,7 @@ export class Incidents {
 
   /** Brings the deployments of the latest incidents up to date. A slow round goes on in the background. */
   async recordDeployments(): Promise<void> {
-    const source = this.store.isLoaded ? this.deploymentSource() : null
+    const source = this.store.isLoaded ? this.sampleSource() : null
     if (source !== null) await Promise.race([this.#deployments.update(source), this.#ports.clock.sleep(loadMsMax)])
   }
 
@@ -185,6 +197,7 @@ export class Incidents {
     this.#isClosed = true
     for (const cancel of this.#timerStops) cancel()
     this.#deployments.close()
+    this.#dataEnds.close()
     await this.recorder.close()
     await this.#exchange?.close()
     await this.store.close()

@@ -6,6 +6,7 @@ import {
   BellOff,
   Check,
   Clock,
+  CloudOff,
   Dot,
   FileCog,
   MailX,
@@ -32,6 +33,7 @@ const icons = {
   pending: Clock,
   fired: TriangleAlert,
   ended: Check,
+  dataEnded: CloudOff,
   notified: Send,
   failed: MailX,
   acknowledged: UserCheck,
@@ -51,8 +53,14 @@ export type ShownEvent = TimelineRow &
 
 function levelOf(event: IncidentEvent, labels: LabelSet): ShownEvent['level'] {
   if (event.kind === 'notified') return event.outcome === 'sent' ? 'off' : 'bad'
+  if (event.kind === 'ended' && event.dataEnd !== undefined) return 'warning'
   if (event.kind === 'ended') return event.reason === 'resolved' ? 'good' : 'off'
   return event.kind === 'fired' ? severityOf(labels) : event.kind === 'pending' ? 'waiting' : 'off'
+}
+
+function iconOf(event: IncidentEvent): keyof typeof icons {
+  if (event.kind === 'notified' && event.outcome === 'failed') return 'failed'
+  return event.kind === 'ended' && event.dataEnd !== undefined ? 'dataEnded' : event.kind
 }
 
 /** The events in the record of an incident. `isChange` marks the changes of its state. */
@@ -65,7 +73,7 @@ export function recordedEvents({ timeline, firedMs, labels }: Incident, linksSil
       formatWith((ms) => exactClock(ms, event.atMs)),
     ),
     level: levelOf(event, labels),
-    kind: event.kind === 'notified' && event.outcome === 'failed' ? 'failed' : event.kind,
+    kind: iconOf(event),
     isChange: ['pending', 'fired', 'ended'].includes(event.kind),
     ...(linksSilences && event.kind === 'silenced' && { link: `silences?id=${event.silenceId}` }),
   }))
@@ -77,29 +85,30 @@ type Props = Readonly<{
   dayMs?: number
   /** Further events open on a click. */
   shownMax?: number
+  /** Which events are shown until then. Default: the first. */
+  keeps?: 'first' | 'last'
 }>
 
-export function EventList({ events, dayMs, shownMax = Infinity }: Props) {
+export function EventList({ events, dayMs, shownMax = Infinity, keeps = 'first' }: Props) {
   const [isWhole, setWhole] = useState(false)
   if (events.length === 0) return null
   // The button takes the room of one or two events
   const isLong = events.length > shownMax + 2
+  const few = keeps === 'first' ? events.slice(0, shownMax) : events.slice(-shownMax)
   return (
     <>
       <ol class={styles.events}>
-        {(isWhole || !isLong ? events : events.slice(0, shownMax)).map(
-          ({ atMs, text, level, kind, link, isChange = false }, i) => (
-            <li key={i} data-level={kind === 'pending' ? 'waiting' : level} data-change={isChange || undefined}>
-              <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
-              <span class={styles.mark}>
-                <Icon of={kind === undefined ? Dot : icons[kind]} />
-              </span>
-              <span class={styles.text}>
-                {link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}
-              </span>
-            </li>
-          ),
-        )}
+        {(isWhole || !isLong ? events : few).map(({ atMs, text, level, kind, link, isChange = false }, i) => (
+          <li key={i} data-level={kind === 'pending' ? 'waiting' : level} data-change={isChange || undefined}>
+            <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
+            <span class={styles.mark}>
+              <Icon of={kind === undefined ? Dot : icons[kind]} />
+            </span>
+            <span class={styles.text}>
+              {link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}
+            </span>
+          </li>
+        ))}
       </ol>
       {isLong && (
         <Button kind="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>

@@ -1,5 +1,6 @@
 // A list of incidents, each with its state, time, length and who knew about it.
-import { BellOff, Send, UserCheck, type IconNode } from 'lucide'
+import { BellOff, MailX, Send, UserCheck, type IconNode } from 'lucide'
+import { dataEndText } from '../../../../protocols/http/incident-text.ts'
 import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { levelOf } from '../alerts/severity.ts'
 import { Icon } from '../design/icon.tsx'
@@ -39,7 +40,7 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
       )}
       <List>
         {activeFirst(incidents).map((incident) => {
-          const { id, labels, annotations, startMs, firedMs, endMs } = incident
+          const { id, labels, annotations, startMs, firedMs, endMs, dataEnd, failedReceivers } = incident
           const { of, word } = stateOf(incident)
           const fromMs = firedMs ?? startMs
           return (
@@ -54,6 +55,12 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
                 {shortened(annotations['summary'] ?? '').slice(0, 300)}
                 <div class={styles.details}>
                   <Labels labels={labels} without={['alertname', ...without]} />
+                  {failedReceivers !== undefined && (
+                    <State of="bad" icon={MailX}>
+                      Not delivered to {failedReceivers.join(', ')}
+                    </State>
+                  )}
+                  {dataEnd !== undefined && <State of="warning">{dataEndText(dataEnd)}</State>}
                   {handlingOf(incident).map(([icon, text]) => (
                     <span key={text}>
                       <Icon of={icon} /> {text}

@@ -39,10 +39,11 @@ const placeOf = ({ state }: ListedIncident): number => (state === 'firing' ? 0 :
 export const activeFirst = (incidents: readonly ListedIncident[]): readonly ListedIncident[] =>
   incidents.toSorted((a, b) => placeOf(a) - placeOf(b) || (b.firedMs ?? b.startMs) - (a.firedMs ?? a.startMs))
 
-export function stateOf({ state, endReason, labels }: ListedIncident) {
+export function stateOf({ state, endReason, dataEnd, labels }: ListedIncident) {
   if (state === 'firing') return { of: levelOf(labels), word: 'firing' } as const
   if (state === 'pending') return { of: 'waiting', word: 'pending' } as const
   if (state === 'cleared') return { of: 'off', word: 'never fired' } as const
+  if (dataEnd !== undefined) return { of: 'warning', word: 'data ended' } as const
   return endReason === 'resolved'
     ? ({ of: 'good', word: 'resolved' } as const)
     : ({ of: 'off', word: 'ended' } as const)

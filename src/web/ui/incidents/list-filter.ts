@@ -41,6 +41,7 @@ export function listFilter(parameters: URLSearchParams, range: TimeRange, { star
     endMs: range.to === 'now' ? null : endMs,
     selectors: selectorsOf(parameters.get('search') ?? ''),
     receiver: parameters.get('receiver') ?? '',
+    isUndelivered: parameters.get('undelivered') === 'true',
     states: incidentStates.filter((state) => parameters.getAll('state').includes(state)),
   }
 }

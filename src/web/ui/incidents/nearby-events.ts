@@ -143,13 +143,16 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
         ...Object.keys(one.labels).filter((label) => one.labels[label] === subject.labels[label]),
       ])
       const text = `${name} ${seriesText(one.labels, omittedLabels).replace(/^\{\}$/, '')}`.trim()
+      const link = incidentLink(one.id)
+      if (kind === 'ended' && one.dataEnd !== undefined)
+        return { atMs, text: `${text} ended for lack of data`, labels: one.labels, level: 'off', link }
       return {
         atMs,
         text: `${text} ${verbs[kind]}`,
         labels: one.labels,
         level: kind === 'ended' ? 'good' : 'bad',
         kind,
-        link: incidentLink(one.id),
+        link,
       }
     }
     return [

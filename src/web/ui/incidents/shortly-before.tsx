@@ -10,20 +10,24 @@ export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { inci
   const { state, answer } = useNearby({ id, labels }, [rangeBefore(startMs)], now)
   if (answer === null) return null
 
-  // Of the events after the incident's start, only failures and alerts are kept
-  const latestFirst = (events: readonly NearbyEvent[]) =>
-    events.filter(({ atMs, level }) => atMs <= startMs || level === 'bad').reverse()
-  const related = latestFirst(answer.related)
-  const elsewhere = latestFirst(answer.elsewhere)
+  const isBefore = ({ atMs }: NearbyEvent): boolean => atMs <= startMs
+  const related = answer.related.filter(isBefore)
+  const elsewhere = answer.elsewhere.filter(isBefore)
+  // A failure with the same cause may be scraped or evaluated a moment later
+  const justAfter = [...answer.related, ...answer.elsewhere]
+    .filter((event) => !isBefore(event) && event.level === 'bad')
+    .sort((a, b) => a.atMs - b.atMs)
 
   return (
     <>
       {related.length + elsewhere.length === 0 && state === 'current' && answer.gaps.length === 0 && (
         <p class="quiet">No restarts, configuration changes, failed targets or other alerts in the half hour before.</p>
       )}
-      <EventList events={related} shownMax={6} />
+      <EventList events={related} shownMax={6} keeps="last" />
       {elsewhere.length > 0 && <h3 class={styles.phase}>Elsewhere</h3>}
-      <EventList events={elsewhere} shownMax={4} />
+      <EventList events={elsewhere} shownMax={4} keeps="last" />
+      {justAfter.length > 0 && <h3 class={styles.phase}>Just after it began</h3>}
+      <EventList events={justAfter} shownMax={4} />
       {answer.notes.length > 0 && <p class="quiet">{answer.notes.join(' ')}</p>}
     </>
   )

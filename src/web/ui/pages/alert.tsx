@@ -3,6 +3,7 @@
 // knows that time, but not the id. `__from` and `__to` are the range of the graph.
 import { Bell, History } from 'lucide'
 import { useEffect } from 'preact/hooks'
+import { dataEndText } from '../../../../protocols/http/incident-text.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
@@ -130,7 +131,8 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const { known, hasAlerts, isAcknowledged, reload } = useKnown()
   const sent = finderOf(known.alerts)(labels)
 
-  const kind = stateKind(state, labels, rule?.health)
+  const dataEnd = state === null ? latest?.dataEnd : undefined
+  const kind = dataEnd === undefined ? stateKind(state, labels, rule?.health) : 'off'
   // "Not firing" may be shown only once the sources have loaded. `isReliable` means current and complete
   const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
   /** No source knows the alert, so the side cards would be empty. */
@@ -179,6 +181,9 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       </PageHeader>
       {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
       {isReliable(rules) && rule === undefined && <Notice kind="info">No rule of this server has this name.</Notice>}
+      {dataEnd !== undefined && (
+        <Notice kind="warning">Its last incident ended for lack of data: {dataEndText(dataEnd)}.</Notice>
+      )}
       <DetailsLayout side={isUneventful ? null : side} below={occurrences}>
         <SummaryCard state={kind} {...{ labels, annotations, figures }}>
           {sent !== undefined && <Suppression alert={sent} known={known} />}

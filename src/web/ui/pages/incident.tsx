@@ -1,6 +1,7 @@
 // /incident?id=…: the permanent page of an incident, as it was recorded. `from` and `to` are the range of its graph.
-import { History } from 'lucide'
+import { History, MailX } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
+import { dataEndText } from '../../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Suppression } from '../alerts/alert-row.tsx'
@@ -9,6 +10,7 @@ import { useKnown } from '../alerts/use-known.ts'
 import { LinkButton } from '../design/button.tsx'
 import { Empty } from '../design/empty.tsx'
 import { Labels } from '../design/labels.tsx'
+import { Notice } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
 import { WebLink } from '../design/web-link.tsx'
@@ -87,6 +89,11 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
           changed={() => (reloadKnown(), reload())}
         />
       </PageHeader>
+      {incident.dataEnd !== undefined && (
+        <Notice kind="warning">
+          The problem may still exist. This alert ended for lack of data: {dataEndText(incident.dataEnd)}.
+        </Notice>
+      )}
       <DetailsLayout side={timeline} below={others}>
         <SummaryCard state={of} labels={labels} annotations={annotations} figures={figuresOf(incident, unit)}>
           {Object.keys(addedLabels).length > 0 && (
@@ -126,7 +133,7 @@ function useRule({ rule, source, labels }: Incident): Readonly<{ expr: string; f
 }
 
 function figuresOf(incident: Incident, unit: string): (Figure | false)[] {
-  const { startMs, firedMs, endMs, endReason, value, receivers, acknowledgedBy } = incident
+  const { startMs, firedMs, endMs, endReason, value, receivers, failedReceivers, acknowledgedBy } = incident
   const ending =
     stateOf(incident).word === 'resolved' ? 'Resolved' : endReason === 'unknown' ? 'Ended at about' : 'Ended'
   return [
@@ -139,6 +146,12 @@ function figuresOf(incident: Incident, unit: string): (Figure | false)[] {
       firedMs === null ? 'at the start' : 'when it fired',
     ],
     receivers.length > 0 && ['Notified', receivers.join(', ')],
+    failedReceivers !== undefined && [
+      'Not delivered',
+      <State of="bad" icon={MailX}>
+        {failedReceivers.join(', ')}
+      </State>,
+    ],
     acknowledgedBy !== null && acknowledgedBy !== '' && ['Acknowledged', acknowledgedBy],
   ]
 }

@@ -1,6 +1,6 @@
 // /incidents: what happened in a range of time, and which rules paged most. The URL contains the filter and the page of
 // the list.
-import { ChevronRight, ChevronsLeft, History, Moon } from 'lucide'
+import { ChevronRight, ChevronsLeft, History, MailX, Moon } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import {
   nightHours,
@@ -14,6 +14,7 @@ import { classes } from '../design/classes.ts'
 import { Empty } from '../design/empty.tsx'
 import { Problem } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
 import { Figures } from '../incidents/figures.tsx'
 import styles from '../incidents/incident-list.module.css'
 import { IncidentRows } from '../incidents/incident-rows.tsx'
@@ -148,10 +149,16 @@ export default function IncidentsPage() {
 
 function useIncidents<T>(
   path: string,
-  { startMs, endMs, range, selectors, receiver, states }: ListFilter,
+  { startMs, endMs, range, selectors, receiver, states, isUndelivered }: ListFilter,
   more: Changes,
 ): LoadedApi<T> {
-  const filter = { 'match[]': selectors ?? [], receiver, state: states, ...more }
+  const filter = {
+    'match[]': selectors ?? [],
+    receiver,
+    state: states,
+    ...(isUndelivered && { undelivered: 'true' }),
+    ...more,
+  }
   const times = { start: String(startMs / 1000), ...(endMs !== null && { end: String(endMs / 1000) }) }
   // `times` replaces these parameters. They identify the range, so the response stays while the clock advances, but not
   // for another range
@@ -165,12 +172,20 @@ function useIncidents<T>(
   )
 }
 
-const Totals = ({ incidents, paged, atNight, firingMs }: IncidentCounts) => (
+const Totals = ({ incidents, paged, undelivered = 0, atNight, firingMs }: IncidentCounts) => (
   <Figures
     class={classes('box', styles.totals)}
     of={[
       ['Incidents', countText(incidents)],
       paged > 0 && ['Notified', countText(paged)],
+      undelivered > 0 && [
+        'Not delivered',
+        <a href={`incidents?${changed({ undelivered: 'true' }).toString()}`}>
+          <State of="bad" icon={MailX}>
+            {countText(undelivered)}
+          </State>
+        </a>,
+      ],
       ['At night', countText(atNight), `${nightHours[0]}:00 to ${nightHours[1]}:00, ${zoneName()}`],
       ['Time firing', firingMs === 0 ? '0 s' : roughly(firingMs), 'sum of all incidents'],
     ]}
@@ -179,7 +194,7 @@ const Totals = ({ incidents, paged, atNight, firingMs }: IncidentCounts) => (
 
 type ControlsProps = Readonly<{ search: string; filter: ListFilter; receivers: readonly string[] }>
 
-function Controls({ search, filter: { receiver, states }, receivers }: ControlsProps) {
+function Controls({ search, filter: { receiver, states, isUndelivered }, receivers }: ControlsProps) {
   const hasReceivers = hasAlertmanager(useFlags()) || receivers.length > 0
   const [typed, setTyped] = useState<string | null>(null)
   // The server evaluates the filter, so it applies after a pause in typing
@@ -205,6 +220,15 @@ function Controls({ search, filter: { receiver, states }, receivers }: ControlsP
           })
         }
       />
+      {(hasReceivers || isUndelivered) && (
+        <Button
+          icon={MailX}
+          aria-pressed={isUndelivered}
+          onClick={() => change({ undelivered: isUndelivered ? '' : 'true' })}
+        >
+          Not delivered
+        </Button>
+      )}
       {(hasReceivers || receiver !== '') && (
         <Choice
           aria-label="Receiver"

@@ -265,6 +265,7 @@ it('shows silences, acknowledgements and failures, and a tenant only what is its
 
 - Labels: {alertname="Down", team="a"}
 - State: firing
+- Not delivered to: pager
 - summary: \\<b\\>\\| \\# \\[x\\](y)
 - Link: <http://x>
 
@@ -434,4 +435,49 @@ it('fills a page with 1,000 incidents that have a description of some paragraphs
   const details = { rank: 0, annotations: ['description', 'x'.repeat(1_500)], generatorUrl: '', rule: null }
   for (let i = 0; i < 1_001; i++) store.put(incidentRecord({ alertname: `A${i}` }, t0, t0, { details }), 'own')
   expect((await reader().list(everything, 1_000, '')).incidents).toHaveLength(1_000)
+})
+
+it('a mute of its group does not concern an incident that has ended', async () => {
+  const { recorder, store, list, reader } = await setUp()
+  const muteAt = (atMs: number, alert, interval: string) => {
+    const snapshot = { atMs: t0 + atMs, inhibited: [], muted: [alert.identity], mutedBy: [interval] }
+    recorder.suppressed({ alerts: () => [alert], size: 1 } as never, snapshot as never)
+  }
+  const resolved = posted(-3_000, -1_000, -1_000)
+  muteAt(-2_000, posted(-3_000, hourMs, -3_000), 'night')
+  recorder.received([resolved])
+  muteAt(0, resolved, 'sunday')
+
+  const [{ id }] = await list()
+  expect(store.read(store.index.entries()[0]).events).toHaveLength(1)
+  expect(incidentMarkdown(await reader().get(id), utc, 'http://x')).toMatch(/time interval night \|\n.* Resolved \|\n$/)
+})
+
+it('words a notification by what it said of this alert', async () => {
+  const { store, list, reader } = await setUp()
+  const reason = 'some alerts resolved'
+  const events = [pageEvent(t0 - 9), pageEvent(t0 - 8, { reason }), pageEvent(t0, { reason, status: 'resolved' })]
+  store.put(incidentRecord({ alertname: 'Down' }, t0 - 10, t0 - 1, { events }), 'own')
+
+  const [{ id }] = await list()
+  expect(incidentMarkdown(await reader().get(id), utc, 'http://x').match(/that it is [^|]*/g)).toEqual([
+    'that it is firing ',
+    'that it is firing, in an update about other alerts of its group ',
+    'that it is resolved ',
+  ])
+})
+
+it('keeps an end of data when a node omits it, but not for a later end or another tenant', async () => {
+  const { store, list, reader } = await setUp()
+  const record = incidentRecord({ alertname: 'Down', team: 'a' }, t0 - 10, t0 - 5)
+  const dataEnd = { endMs: t0 - 5, cause: 'down', target: ['job', 'node'], hasOtherTargets: false } as const
+  store.put({ ...record, dataEnd }, 'own')
+  store.put(record, 'peer')
+
+  const [{ id, dataEnd: shown }] = await list()
+  expect(shown).toEqual({ cause: 'down', target: { job: 'node' }, hasOtherTargets: false })
+  expect((await reader(new Scope([equals('team', 'a')])).get(id)).dataEnd).toBeUndefined()
+
+  store.put({ ...record, status: { version: 3, ruleKey: '', end: { reason: 'resolved', atMs: t0 } } }, 'own')
+  expect((await reader().get(id)).dataEnd).toBeUndefined()
 })

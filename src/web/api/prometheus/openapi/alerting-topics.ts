@@ -27,6 +27,11 @@ const incidentFilters = [
     'Only incidents in this state, such as `firing`. Default: all but `cleared`.',
     listOf(typeNamed('IncidentState')),
   ),
+  optional(
+    'undelivered',
+    'Only incidents with a receiver that could not be notified; with `receiver`, that one.',
+    flag,
+  ),
 ]
 const incidentId = inPath('id', 'The `id` of a listed incident.')
 const timezone = optional('timezone', 'Such as `Europe/Berlin`. Default: UTC.')

@@ -37,6 +37,7 @@ type Filter = Readonly<{
   selectors: readonly (readonly Matcher[])[]
   receiver: string
   states: readonly IncidentState[]
+  isUndelivered: boolean
 }>
 
 export interface IncidentsBackend {
@@ -109,7 +110,11 @@ function filterOf(form: Form, language: QueryLanguage): Filter {
   })
   const selectors = selectorsOf(form.all('match[]'), language)
   const shownStates = states.length > 0 ? [...new Set(states)] : incidentStates.filter((state) => state !== 'cleared')
-  return { startMs, endMs, selectors, receiver: form.first('receiver'), states: shownStates }
+
+  const undelivered = form.first('undelivered')
+  if (!['', 'true', 'false'].includes(undelivered)) throw invalidParameter('undelivered', 'must be true or false')
+  const isUndelivered = undelivered === 'true'
+  return { startMs, endMs, selectors, receiver: form.first('receiver'), states: shownStates, isUndelivered }
 }
 
 /** Unlike for series, a selector such as `{severity!="info"}` is allowed. */

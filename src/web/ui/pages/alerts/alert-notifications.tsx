@@ -40,7 +40,7 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
   const recorded = incident.answer?.data
   const events =
     recorded === undefined ? [] : recordedEvents(recorded, isShown).filter(({ isChange }) => isChange !== true)
-  const list = <EventList events={events.toReversed()} shownMax={10} />
+  const list = <EventList events={events} shownMax={10} keeps="last" />
   const next = groups.flatMap(({ nextLookAt }) => (nextLookAt === null ? [] : [Date.parse(nextLookAt)]))
   if (flags !== null && !isShown) {
     return (

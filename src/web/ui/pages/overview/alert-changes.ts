@@ -2,7 +2,7 @@
 import type { ListedIncident } from '../../../../../protocols/http/incidents.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import type { StateKind } from '../../design/state.tsx'
-import { incidentLink, listLink, type Range } from '../../incidents/incident-text.ts'
+import { incidentLink, listLink, stateOf, type Range } from '../../incidents/incident-text.ts'
 import { rangeParameters } from '../../incidents/ranges.ts'
 import { countText, roughly } from '../../text.ts'
 
@@ -31,7 +31,7 @@ export function alertChanges(incidents: readonly ListedIncident[], range: Range)
     .sort((a, b) => b.atMs - a.atMs)
   const kinds = Map.groupBy(
     events,
-    ({ isEnd, incident }) => `${isEnd ? incident.endReason : 'fired'} ${incident.labels['alertname']}`,
+    ({ isEnd, incident }) => `${isEnd ? stateOf(incident).word : 'fired'} ${incident.labels['alertname']}`,
   )
   return [...kinds.values()].flatMap((some) => bursts(some).map((group) => changeOf(group, range)))
 }
@@ -49,13 +49,11 @@ export function bursts<T extends Readonly<{ atMs: number }>>(events: readonly T[
 
 function changeOf(group: readonly Event[], range: Range): Change {
   const { atMs, isEnd, incident } = group[0]!
-  const { id, labels, firedMs, endReason } = incident
+  const { id, labels, firedMs, dataEnd } = incident
   const subject = labels['alertname'] ?? 'An alert'
   const kind = !isEnd
     ? ({ level: levelOf(labels), text: 'started firing' } as const)
-    : endReason === 'resolved'
-      ? ({ level: 'good', text: 'resolved' } as const)
-      : ({ level: 'off', text: 'ended' } as const)
+    : { level: stateOf(incident).of, text: dataEnd === undefined ? stateOf(incident).word : 'ended for lack of data' }
   if (group.length > 1) {
     const link = listLink({ search: `alertname=${JSON.stringify(subject)}`, ...rangeParameters(range) })
     return { atMs, subject, ...kind, detail: `${countText(group.length)} alerts`, link }

@@ -1,0 +1,73 @@
+// Records in an incident that its alert was resolved because its data ended (find-data-end.ts). The samples that show
+// this expire long before the incident does.
+//
+// A rule keeps a resolved alert for 15 minutes, also over a restart, and reports it after each evaluation. So a check
+// that has failed, was undecided or found no room is repeated without a timer.
+import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { amend, hashOfLabels } from './facts.ts'
+import { findDataEnd, type DataEndSource, type ResolvedAlert } from './find-data-end.ts'
+import type { IndexEntry } from './incident-index.ts'
+import type { IncidentStore } from './store.ts'
+
+type Check = Readonly<{ alert: ResolvedAlert; need: EvaluatedRule['need'] }>
+
+const waitingChecksMax = 2_000
+
+export class DataEndRecorder {
+  readonly #store: IncidentStore
+  readonly #source: () => DataEndSource | null
+  /** For each incident, the time of the resolution that has been checked. An incident may be reopened. */
+  readonly #checkedEndsMs = new WeakMap<IndexEntry, number>()
+  readonly #waiting = new Map<IndexEntry, Check>()
+  #isRunning = false
+  #isClosed = false
+
+  /** @param source returns null while no checks can be made. */
+  constructor(store: IncidentStore, source: () => DataEndSource | null) {
+    this.#store = store
+    this.#source = source
+  }
+
+  /** Checks the resolved alerts of a rule in the background. Their incidents must be in the store. */
+  evaluated({ alerts, need }: EvaluatedRule): void {
+    for (const latest of alerts) {
+      const { labels, beganAtMs, seenAtMs, keepFiringSinceMs, resolvedAtMs } = latest.replaced ?? latest
+      if (resolvedAtMs === null || this.#waiting.size >= waitingChecksMax) continue
+
+      const entry = this.#store.index.find(hashOfLabels(labels), beganAtMs)
+      if (entry !== undefined && this.#checkedEndsMs.get(entry) !== resolvedAtMs)
+        this.#waiting.set(entry, { alert: { labels, seenAtMs, keepFiringSinceMs, resolvedAtMs }, need })
+    }
+    if (this.#waiting.size > 0 && !this.#isRunning) void this.#run()
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  /** Makes one read at a time, so that a flood of resolutions does not compete with queries. Never rejects. */
+  async #run(): Promise<void> {
+    this.#isRunning = true
+    for (const [entry, check] of this.#waiting) {
+      try {
+        await this.#check(entry, check)
+      } catch (thrown) {
+        this.#store.options.logger.debug({ err: messageOf(thrown) }, 'Cannot check why an alert was resolved')
+      }
+      this.#waiting.delete(entry)
+    }
+    this.#isRunning = false
+  }
+
+  async #check(entry: IndexEntry, { alert, need }: Check): Promise<void> {
+    const source = this.#isClosed ? null : this.#source()
+    if (source === null) return
+
+    const finding = await findDataEnd(source, alert, need(), this.#store.options.clock.nowMs())
+    if (finding.kind === 'undecided' || this.#isClosed) return
+
+    if (finding.kind === 'dataEnded') amend(this.#store, entry, () => ({ dataEnd: finding.dataEnd }))
+    this.#checkedEndsMs.set(entry, alert.resolvedAtMs)
+  }
+}

@@ -1,0 +1,131 @@
+// Finds out whether an alert was resolved only because its data ended. A rule cannot tell a recovery from a dead
+// machine: in both cases, its result lacks the alert.
+//
+// Both of these must hold:
+// - The expression needs a selector that no longer has series with the alert's labels.
+// - None of the targets that had these series is up. Many exporters report a series only while something is wrong, so
+//   the end of a series alone may well be a recovery.
+import type { RecordedDataEnd } from '../../../protocols/bus/incident-records.ts'
+import type { Alert } from '../../../protocols/bus/rule-records.ts'
+import { selectorNeeds, unmet, type SelectorNeed, type SeriesNeed } from '../../alerting/rules/selectors/needs.ts'
+import type { Selector, SeriesReads } from '../../alerting/rules/selectors/stored-series.ts'
+import {
+  compareLabels,
+  labelPairs,
+  labelsEqual,
+  labelValue,
+  metricNameLabel,
+  withLabel,
+  type Labels,
+} from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
+
+export type DataEndSource = Pick<SeriesReads, 'series' | 'latest'> & Readonly<{ lookbackMs: number }>
+export type ResolvedAlert = Pick<Alert, 'labels' | 'seenAtMs' | 'keepFiringSinceMs'> &
+  Readonly<{ resolvedAtMs: number }>
+
+/** `undecided`: the series have neither a new sample nor a staleness marker yet. */
+export type Finding = Readonly<{ kind: 'recovered' | 'undecided' } | { kind: 'dataEnded'; dataEnd: RecordedDataEnd }>
+
+type SeriesState = Readonly<{ kind: 'continued' | 'undecided' } | { kind: 'ended'; byMs: number }>
+
+/** Limits the series that each storage worker returns for one read. */
+const seriesMax = 200
+const targetNames = ['job', 'instance']
+
+/** The first evaluation whose result lacked the alert. With `keep_firing_for`, the resolution comes later. */
+const absentMsOf = (alert: ResolvedAlert): number => alert.keepFiringSinceMs ?? alert.resolvedAtMs
+
+/** Rejects if samples cannot be read. */
+export async function findDataEnd(
+  source: DataEndSource,
+  alert: ResolvedAlert,
+  need: SeriesNeed,
+  nowMs: number,
+): Promise<Finding> {
+  // Rules add labels, so a series may lack any label of the alert
+  const ofAlert = Array.from(labelPairs(alert.labels), ([name, value]) => matcherOfValues(name, [value, '']))
+
+  const dataEnds = new Map<SelectorNeed, RecordedDataEnd>()
+  let isUndecided = false
+  for (const part of selectorNeeds(need)) {
+    const selector = [...part.matchers, ...ofAlert]
+    const state = await seriesState(source, selector, alert, nowMs)
+    isUndecided ||= state.kind === 'undecided'
+    if (state.kind !== 'ended') continue
+
+    const lastResultMs = Math.min(alert.seenAtMs, absentMsOf(alert) - source.lookbackMs)
+    const range = { startMs: lastResultMs - part.reachMs - source.lookbackMs, endMs: state.byMs }
+    const series = await source.series({ matchers: [selector], ...range, limit: seriesMax })
+    const lost = await lostTargets(source, series, range)
+    if (lost !== null) dataEnds.set(part, { ...lost, endMs: alert.resolvedAtMs })
+  }
+
+  const [dataEnd] = unmet(need, (part) => dataEnds.get(part) ?? null)
+  if (dataEnd !== undefined) return { kind: 'dataEnded', dataEnd }
+  return { kind: isUndecided ? 'undecided' : 'recovered' }
+}
+
+async function seriesState(
+  source: DataEndSource,
+  selector: Selector,
+  alert: ResolvedAlert,
+  nowMs: number,
+): Promise<SeriesState> {
+  const absentMs = absentMsOf(alert)
+  const between = (startMs: number, endMs: number) => ({ matchers: [selector], startMs, endMs, limit: 1 })
+
+  // A target may have returned in good health while `keep_firing_for` kept the alert
+  const wasKept = absentMs < alert.resolvedAtMs
+  if (wasKept && (await source.latest(between(absentMs + 1, alert.resolvedAtMs))).length > 0)
+    return { kind: 'continued' }
+
+  if ((await source.latest(between(absentMs - source.lookbackMs + 1, absentMs))).length === 0)
+    return { kind: 'ended', byMs: absentMs }
+
+  // A sender of remote write that dies leaves no staleness markers. A rate then ends before its series seem to
+  const expiryMs = absentMs + source.lookbackMs
+  if ((await source.series(between(absentMs + 1, expiryMs))).length > 0) return { kind: 'continued' }
+  return nowMs < expiryMs ? { kind: 'undecided' } : { kind: 'ended', byMs: expiryMs }
+}
+
+/** What had become of the targets of these series by the end of the range. Null if one is up, or none is known. */
+async function lostTargets(
+  source: DataEndSource,
+  series: readonly Labels[],
+  { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
+): Promise<Omit<RecordedDataEnd, 'endMs'> | null> {
+  // A recording rule may have removed `instance`, and the series then stands for all targets of its job
+  const ofTargets = targetNames.flatMap((name) => {
+    const values = new Set(series.map((labels) => labelValue(labels, name)))
+    return values.size === 0 || values.has('') ? [] : [matcherOfValues(name, [...values])]
+  })
+  if (ofTargets.length === 0) return null
+
+  const selection = { matchers: [[equals(metricNameLabel, 'up'), ...ofTargets]], endMs, limit: 0 }
+  const namesakes = await source.series({ ...selection, startMs })
+  // Several senders may have the same job and instance, so the other labels decide. With `honor_labels`, these may
+  // contradict those of the only target
+  const exact = namesakes.filter((up) => series.some((labels) => hasTargetLabels(labels, up)))
+  const targets = (exact.length > 0 ? exact : namesakes).toSorted(compareLabels)
+  if (targets.length === 0) return null
+
+  const latest = await source.latest({ ...selection, startMs: endMs - source.lookbackMs + 1 })
+  const scraped = latest.filter(({ labels }) => exact.length === 0 || exact.some((up) => labelsEqual(up, labels)))
+  if (scraped.some(({ value }) => value !== 0)) return null
+
+  const [down] = scraped.map(({ labels }) => labels).sort(compareLabels)
+  return {
+    cause: down === undefined ? 'gone' : 'down',
+    target: withLabel(down ?? targets[0]!, metricNameLabel, ''),
+    hasOtherTargets: (down === undefined ? targets : scraped).length > 1,
+  }
+}
+
+/** Whether a series agrees with a target's `up` in all labels that both have. */
+function hasTargetLabels(series: Labels, up: Labels): boolean {
+  return labelPairs(up).every(
+    ([name, value]) => name === metricNameLabel || [value, ''].includes(labelValue(series, name)),
+  )
+}
