@@ -310,7 +310,8 @@ export class WorkerShards {
    * for each record. Rejected samples (refusals) are keyed by the index at which the record's triple starts.
    */
   #apply(records: readonly WorkerRecord[]): void {
-    const { schedule, hinted, send } = this.#deps
+    const { clock, schedule, hinted, send } = this.#deps
+    const startMs = clock.monotonicMs()
     const offsets = new Float64Array(records.length * 3)
     const recordBytes = records.reduce((total, { bytes }) => total + bytes.length, 0)
     let refusalsByAck: Map<number, Uint32Array> | null = null
@@ -351,6 +352,7 @@ export class WorkerShards {
       headBytes: headBytes(head),
       series: head.live,
       recordBytes,
+      applyingMs: clock.monotonicMs() - startMs,
     })
   }
 

@@ -251,16 +251,29 @@ it('a shard whose new snapshot is unreadable replays its log', async () => {
 
 const startScaling = (opened) => opened.startScaling(async () => ({ isolation: [] }))
 
-it.each(['within minutes', 'at a restart'])('adds workers for a slow query, and gives them back %s', async (when) => {
-  const { world, storage, workers, control } = await begin()
-  startScaling(storage)
-  control.delayMs = 1_600
-  const query = workers.queryMemory.run(demand, (reservation) =>
-    workers.requestAll(operations.samples, everything, reservation),
+/** Runs queries at the same time, which all take so long. */
+async function runSlowQueries({ world, workers, control }, count, durationMs) {
+  control.delayMs = durationMs
+  const queries = Array.from({ length: count }, () =>
+    workers.queryMemory.run(demand, (reservation) => workers.requestAll(operations.samples, everything, reservation)),
   )
   control.delayMs = 0
-  await world.run(query)
+  await world.run(Promise.all(queries))
   await world.clock.advance(1_000)
+}
+
+it('adds no workers for a single query of three seconds', async () => {
+  const begun = await begin()
+  startScaling(begun.storage)
+  await runSlowQueries(begun, 1, 3_100)
+  expect(begun.workers.count).toBe(1)
+})
+
+it.each(['within minutes', 'at a restart'])('adds workers for slow queries, and gives them back %s', async (when) => {
+  const begun = await begin()
+  const { world, storage, workers } = begun
+  startScaling(storage)
+  await runSlowQueries(begun, 8, 4_600)
   expect(workers.count).toBe(8)
 
   if (when === 'at a restart') world.crash()

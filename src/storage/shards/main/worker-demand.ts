@@ -1,11 +1,13 @@
 // Decides how many storage workers a node needs. Each costs memory, compiles the same code and takes part in every
 // query, so a node has one until series, waiting queries or a backlog of records call for more.
 //
-// The number rises at once, and falls after an idle time, which doubles whenever a reduction turns out too early. Two
-// needs are tracked, and the larger one counts. `bursts`, such as queries or a backfill, have a short idle time.
-// `ingestion`, for series and recurring backlogs of records, has a long one.
+// For series and records, the number rises at once; for queries, only where that shortens the wait (worker-gain.ts). It
+// falls after an idle time, which doubles whenever a reduction turns out too early. Two needs are tracked, and the
+// larger one counts. `bursts`, such as queries or a backfill, have a short idle time. `ingestion`, for series and
+// recurring backlogs of records, has a long one.
 //
 // Load is measured over short windows of time (worker-load.ts). A task is a query's request or a batch of records.
+import { WorkerGain } from './worker-gain.ts'
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
@@ -19,6 +21,8 @@ const saturatedShare = 0.8
  * multiplies its cost, and even twenty such queries at a time stay below this limit.
  */
 const slowMs = { query: 1_000, records: 200 }
+/** Workers that apply records for this share of a window are overloaded by these, even if queries take longer. */
+const ingestingShare = 1 / 3
 /** Workers stay while they have at least this share of the work or the series that would add them. */
 const keptShare = 0.5
 /**
@@ -62,6 +66,7 @@ export class WorkerDemand {
   reason: 'series' | 'load' | 'idle' = 'idle'
   readonly #ingestion: Need
   readonly #bursts: Need
+  readonly #gain = new WorkerGain(idleMs.bursts.max)
   /** The number of windows so far in which records had a backlog. */
   #backlogs = 0
   /** The time of the first backlog after the ignored ones, or after a long time without any; Infinity until then. */
@@ -88,7 +93,8 @@ export class WorkerDemand {
    * of cores that the process used. `slowestMs` has the duration of the longest task of each kind.
    * @param workers the number that ran during the window.
    */
-  noteLoad({ busy, cores, slowestMs }: LoadWindow, workers: number, limits: WorkerLimits, nowMs: number): void {
+  noteLoad(window: LoadWindow, workers: number, limits: WorkerLimits, nowMs: number): void {
+    const { busy, cores, applying, slowestMs } = window
     // Busy workers count only as far as the CPU usage confirms it. Those that wait for a disk or for a core gain
     // nothing from more threads
     const running = Math.min(busy, cores / saturatedShare)
@@ -107,7 +113,13 @@ export class WorkerDemand {
 
     // Overload raises one need to the maximum: `ingestion` if backlogs recur, and otherwise `bursts`
     const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts
-    if (isOverloaded && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'
+    const most = usefulWorkers(Infinity, limits)
+    if (isOverloaded && hasIdleCore) {
+      // Records need no merging, so more workers always apply them sooner. That also helps the queries between them
+      const isIngesting = isBacklog || applying >= workers * ingestingShare
+      const pays = isIngesting || this.#gain.note({ workers, usedCores: cores, cores: limits.cores }, most, nowMs)
+      if (pays && cause.raise(most, nowMs)) this.reason = 'load'
+    }
     for (const need of [this.#ingestion, this.#bursts])
       need.keep(isOverloaded ? workers : workersForLoad(running, limits), nowMs)
   }

@@ -12,6 +12,8 @@ export type LoadWindow = Readonly<{
   busy: number
   /** The mean number of cores that the process used. */
   cores: number
+  /** The mean number of workers that were applying records. */
+  applying: number
   /** For each kind of task, the longest time that one has taken, or has been waiting so far. */
   slowestMs: Readonly<Record<TaskKind, number>>
 }>
@@ -20,6 +22,7 @@ type Task = Readonly<{ kind: TaskKind; sinceMs: number }>
 type OpenWindow = Readonly<{ startMs: number; cpuMs: number; slowestMs: Record<TaskKind, number> }> & {
   countedMs: number
   busyMs: number
+  applyingMs: number
 }
 
 export class WorkerLoad {
@@ -59,6 +62,11 @@ export class WorkerLoad {
     }
   }
 
+  /** Notes how long a worker has worked on records. Their task also includes the wait behind queries. */
+  noteApplying(ms: number): void {
+    if (this.#window !== null) this.#window.applyingMs += ms
+  }
+
   /** Discards the current window, because its tasks have waited for something other than a busy worker. */
   reset(): void {
     this.#window = null
@@ -74,12 +82,24 @@ export class WorkerLoad {
       if (nowMs - window.startMs < loadWindowMs) return nowMs
     }
     const { cpuMs, onWindow } = this.#listener!
-    this.#window = { startMs: nowMs, cpuMs: cpuMs(), countedMs: nowMs, busyMs: 0, slowestMs: { query: 0, records: 0 } }
+    this.#window = {
+      startMs: nowMs,
+      cpuMs: cpuMs(),
+      countedMs: nowMs,
+      busyMs: 0,
+      applyingMs: 0,
+      slowestMs: { query: 0, records: 0 },
+    }
     if (window === null) return nowMs
     const lengthMs = nowMs - window.startMs
     const { slowestMs } = window
     for (const { kind, sinceMs } of this.#tasks) slowestMs[kind] = Math.max(slowestMs[kind], nowMs - sinceMs)
-    onWindow({ busy: window.busyMs / lengthMs, cores: (this.#window.cpuMs - window.cpuMs) / lengthMs, slowestMs })
+    onWindow({
+      busy: window.busyMs / lengthMs,
+      cores: (this.#window.cpuMs - window.cpuMs) / lengthMs,
+      applying: window.applyingMs / lengthMs,
+      slowestMs,
+    })
     return nowMs
   }
 

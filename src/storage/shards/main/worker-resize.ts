@@ -6,6 +6,9 @@
 // Running queries start again, so that a heavy one gets the new workers. Other requests and streamed responses cannot
 // be repeated, so the change waits for them, and is given up if they take long. It is also given up, and nothing
 // changes, if a snapshot cannot be written.
+//
+// Keeping the old workers for their compiled code would gain nothing: a query takes as long as its slowest worker,
+// which is a new one. Each old one would also have to remove most series from its head, which all its shards share.
 import type { Clock } from '../../../core/ports/clock.ts'
 import { hiddenMsMax, type Visibility } from '../shared/isolation.ts'
 import type { StorageWorkers } from './workers.ts'

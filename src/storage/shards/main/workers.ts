@@ -487,7 +487,8 @@ export class StorageWorkers {
 
   /** Notes the progress of the worker and its shards, and passes each ack on. */
   #handleAcks(running: Running, message: Extract<FromWorker, { kind: 'applied' }>): void {
-    const { offsets, refusals, areStored, recordBytes } = message
+    const { offsets, refusals, areStored, recordBytes, applyingMs = 0 } = message
+    this.load.noteApplying(applyingMs)
     // Ends the measurement of load for the oldest batch of records
     if (recordBytes !== undefined) running.applying.shift()?.()
     running.outbox.backlog.applied(recordBytes ?? 0)

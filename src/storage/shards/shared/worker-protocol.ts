@@ -203,8 +203,9 @@ export type FromWorker =
       areStored?: readonly boolean[]
       headBytes?: number
       series?: number
-      /** The size of the applied records. */
+      /** The size of the applied records, and how long the worker took to apply them. */
       recordBytes?: number
+      applyingMs?: number
     }>
   /**
    * A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more.

@@ -10,13 +10,19 @@ import {
 import { loadWindowMs, WorkerLoad } from '../../../../src/storage/shards/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
-const heavyQuery = { busy: 1, cores: 1.1, slowestMs: { query: 1_500, records: 0 } }
-const backlog = { ...heavyQuery, slowestMs: { query: 0, records: 250 } }
+const heavyQuery = { busy: 1, cores: 1.1, applying: 0, slowestMs: { query: 1_500, records: 0 } }
+const backlog = { ...heavyQuery, applying: 1, slowestMs: { query: 0, records: 250 } }
 
 function warmDemand() {
   const demand = new WorkerDemand(1, 0)
   for (let i = 0; i < coldBacklogsMax; i++) demand.noteLoad(backlog, 1, eightCores, 0)
   return demand
+}
+
+/** Notes a load that lasts long enough to add workers on eight cores. */
+function noteLasting(demand, window, workers, nowMs) {
+  const windows = window.slowestMs.query > window.slowestMs.records ? 3 : 1
+  for (let i = 0; i < windows; i++) demand.noteLoad(window, workers, eightCores, nowMs)
 }
 
 it('the first scrapes add no workers', () => expect(warmDemand().wanted).toBe(1))
@@ -67,9 +73,35 @@ it.each([
   ['a process that uses all cores already', { ...heavyQuery, cores: 7.7 }, 1],
 ])('%s', (_, window, expected) => {
   const demand = warmDemand()
-  demand.noteLoad(window, 1, eightCores, 0)
+  noteLasting(demand, window, 1, 0)
   expect(demand.wanted).toBe(expected)
 })
+
+/** The seconds of this load after which workers are added; Infinity if none are within an hour. */
+function secondsUntilAdded(window, { cores, workers = 1, everyMs = loadWindowMs }) {
+  const demand = warmDemand()
+  for (let nowMs = everyMs; nowMs <= 3_600_000; nowMs += everyMs) {
+    demand.noteLoad(window, workers, { workersMax: cores, shards: 8, cores }, nowMs)
+    if (demand.wanted > 1) return nowMs / 1_000
+  }
+  return Infinity
+}
+
+const usualQueries = { ...heavyQuery, cores: 1.2 }
+it.each([
+  ['slow queries on 8 cores', usualQueries, { cores: 8 }, 4.5],
+  ['slow queries on 4 cores', usualQueries, { cores: 4 }, 6],
+  ['slow queries on 2 cores', usualQueries, { cores: 2 }, Infinity],
+  ['slow queries that leave one of 2 cores idle', { ...heavyQuery, cores: 1 }, { cores: 2 }, 67.5],
+  ['slow queries that keep 4 workers busy on 8 cores', { ...heavyQuery, busy: 4, cores: 4.5 }, { cores: 8, workers: 4 }, 9],
+  ['a query of two seconds every minute', usualQueries, { cores: 8, everyMs: 60_000 }, 180],
+  ['a query of two seconds every ten minutes', usualQueries, { cores: 8, everyMs: 600_000 }, Infinity],
+  ['a backlog on 2 cores', backlog, { cores: 2 }, 1.5],
+  ['slow queries between many records on 2 cores', { ...usualQueries, applying: 0.4 }, { cores: 2 }, 1.5],
+  ['slow queries between few records on 2 cores', { ...usualQueries, applying: 0.3 }, { cores: 2 }, Infinity],
+])('the time until workers are added for %s', (_, window, machine, seconds) => {
+  expect(secondsUntilAdded(window, machine)).toBe(seconds)
+}) // prettier-ignore
 
 /** Runs for two days, and returns the minutes at which the number has changed, with the new number. */
 function changes(seriesAt, loadAt) {
@@ -78,7 +110,7 @@ function changes(seriesAt, loadAt) {
   for (let minute = 0; minute < 2 * 24 * 60; minute++) {
     const before = demand.wanted
     const window = loadAt(minute, before)
-    if (window) demand.noteLoad(window, before, eightCores, minute * 60_000)
+    if (window) noteLasting(demand, window, before, minute * 60_000)
     demand.noteSeries(seriesAt(minute), eightCores, minute * 60_000)
     if (demand.wanted !== before) found.push([minute, demand.wanted])
   }
@@ -130,7 +162,7 @@ it.each([
   ['the first backlog', backlog, 1],
 ])('the next start after %s', (_, window, expected) => {
   const demand = warmDemand()
-  demand.noteLoad(window, 1, eightCores, 0)
+  noteLasting(demand, window, 1, 0)
   expect([demand.wanted, demand.wantedAtStart]).toEqual([8, expected])
 })
 
@@ -169,9 +201,12 @@ it('the load counts each busy worker once, and a task that is still running', as
   )
   const [endLong, ...endShort] = [load.begin(0, 'query'), load.begin(0, 'query'), load.begin(1, 'records')]
   await clock.advance(loadWindowMs / 2)
+  load.noteApplying(loadWindowMs / 4)
   for (const end of endShort) end()
   await clock.advance(loadWindowMs / 2)
-  expect(windows).toEqual([{ busy: 1.5, cores: 2, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } }])
+  expect(windows).toEqual([
+    { busy: 1.5, cores: 2, applying: 0.25, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } },
+  ])
   endLong()
   expect(await clock.step(), 'a timer is left').toBe(false)
 })
