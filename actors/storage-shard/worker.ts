@@ -34,6 +34,8 @@ import { WorkerSnapshots } from '../../src/storage/shards/worker/snapshots.ts'
 import type { WorkerPorts, WorkerState } from '../../src/storage/shards/worker/state.ts'
 import { memoryBudget } from '../../src/core/base/memory/memory-budget.ts'
 import { ThreadMemory } from '../../src/core/base/query-memory/account.ts'
+import { threadCaches, usualBytes } from '../../src/core/base/memory/thread-caches.ts'
+import { CacheLoan } from '../../src/core/base/query-memory/cache-loan.ts'
 import { MemoryPool, newPoolSetup } from '../../src/core/base/query-memory/pool.ts'
 import { QueriedMetrics } from '../../src/storage/shards/worker/queried-metrics.ts'
 import { Manifests } from '../../src/storage/shards/worker/repair/manifests.ts'
@@ -96,7 +98,12 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const isInHive = setup.hive !== undefined
   const deletions = new BlockDeletions({ ...commonDeps, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
   const queryPool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
-  const memory = new ThreadMemory(queryPool, ports.collectGarbage, ports.bufferBytes)
+  const { selections } = threadCaches
+  const loan = new CacheLoan(queryPool, { index: setup.worker, count: setup.workers ?? 1 }, [
+    blocks.borrower,
+    { cache: selections, ownBytes: selections.bytesMax, wantedBytes: usualBytes.selections },
+  ])
+  const memory = new ThreadMemory(queryPool, ports.collectGarbage, ports.bufferBytes, loan)
   const compaction = new BlockCompaction({
     ...commonDeps,
     memory,
@@ -213,6 +220,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     queryPool.setHeadBytes(setup.worker, headBytes(head))
     if (message.kind === 'request') dispatcher.take(message, state)
     else openShards.onMessage(message)
+    memory.limitCaches()
   }
   port.onMessage((message) => receive(message as ToWorker, 'idle'))
 }

@@ -15,7 +15,7 @@ export type MemoryBudget = Readonly<{
   scrapeBytes: number
   /** Running queries, and responses that are being sent. */
   queryBytes: number
-  /** Copies of what is on a disk or in a bucket; see `cacheBytes`. */
+  /** Copies of what is on a disk or in a bucket; see `cacheBytes`. Some caches borrow more (cache-loan.ts). */
   cacheBytes: number
 }>
 

@@ -33,6 +33,11 @@ export class CacheAllowance {
     return value
   }
 
+  resize(bytesMax: number): void {
+    this.bytesMax = bytesMax
+    if (this.bytes > bytesMax) this.clear()
+  }
+
   clear(): void {
     for (const filled of this.#filled) filled.clear()
     this.#filled.clear()
@@ -41,7 +46,7 @@ export class CacheAllowance {
 }
 
 /** The allowances if memory is plentiful. */
-const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
+export const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
 /** The minimum, which a small server's rules and dashboards need. It is part of the budget's fixed overhead. */
 const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }
 

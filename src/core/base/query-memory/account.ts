@@ -11,6 +11,7 @@ import { stepsWhile, type Steps } from '../steps.ts'
 import { PromhiveError } from '../errors.ts'
 import { threadCaches } from '../memory/thread-caches.ts'
 import { QueryBursts } from './bursts.ts'
+import type { CacheLoan } from './cache-loan.ts'
 import { priorities, type MemoryPool } from './pool.ts'
 
 /** The pool is charged in multiples of this size, so that most reservations touch no shared memory. */
@@ -36,12 +37,17 @@ export class ThreadMemory {
   readonly bursts = new QueryBursts()
   readonly #collect: CollectGarbage | undefined
   readonly #bufferBytes: () => number
+  readonly #loan: CacheLoan | undefined
   #garbageBytes = 0
   /** The lowest result of `#bufferBytes` since the last collection. */
   #leastBufferBytes = Infinity
 
-  /** @param bufferBytes measures this thread's array buffers, including those that await garbage collection. */
-  constructor(pool: MemoryPool, collect?: CollectGarbage, bufferBytes = (): number => 0) {
+  /**
+   * @param bufferBytes measures this thread's array buffers, including those that await garbage collection.
+   * @param loan what the caches of this thread have borrowed.
+   */
+  constructor(pool: MemoryPool, collect?: CollectGarbage, bufferBytes = (): number => 0, loan?: CacheLoan) {
+    this.#loan = loan
     this.#bufferBytes = bufferBytes
     this.pool = pool
     this.#collect = collect
@@ -74,6 +80,14 @@ export class ThreadMemory {
     if (this.pool.isShort) this.#limitBufferGrowth()
   }
 
+  /** Takes back the memory that caches have borrowed, as far as the head or queries need it now. */
+  limitCaches(): void {
+    const droppedBytes = this.#loan?.repay() ?? 0
+    if (droppedBytes === 0) return
+    this.addGarbage(droppedBytes)
+    this.limitGarbage()
+  }
+
   /** For steps that read a whole block. They cannot wait for a shortage, which is measured only while queries run. */
   *limitingBuffers<T>(steps: Steps<T>): Steps<T> {
     const result = yield* stepsWhile(steps, () => {
@@ -90,10 +104,11 @@ export class ThreadMemory {
   }
 
   /**
-   * Collects the garbage unless there is very little. To be called now and then, so that an idle server returns its
-   * memory.
+   * Collects the garbage unless there is very little, and lets caches borrow again. To be called now and then, so that
+   * an idle server returns its memory.
    */
   trim(): void {
+    this.#loan?.renew()
     if (this.#garbageBytes >= garbageBytesMin) this.#collectNow()
   }
 
@@ -175,6 +190,7 @@ export class MemoryAccount {
     const more = Math.ceil(missing / chargeBytes) * chargeBytes
     if (!this.#thread.pool.charge(this.#slot, more)) return false
     this.#chargedBytes += more
+    this.#thread.limitCaches()
     this.#thread.limitBuffers()
     return true
   }

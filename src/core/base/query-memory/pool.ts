@@ -1,7 +1,8 @@
 // Counts the memory of all running queries in shared memory, so that any thread can reserve more without sending a
 // message.
 //
-//   cells (Int32, sizes in KiB)   ┌ granted to all │ someone waits │ room in the process │ head of each worker … │ slot … ┐
+//   cells (Int32, sizes in KiB)   ┌ granted to all │ someone waits │ room in the process │ worker … │ slot … ┐
+//   cells of one worker           ┌ its head │ borrowed by its caches ┐
 //   slot of one query             ┌ granted │ used │ wanted │ priority ┐
 //
 // A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it
@@ -22,7 +23,10 @@ export const slotsMax = 2048
 const totalCell = 0
 const waitingCell = 1
 const roomCell = 2
-const headCells = 3
+const firstWorkerCell = 3
+const head = 0
+const borrowed = 1
+const workerCells = 2
 const granted = 0
 const used = 1
 const wanted = 2
@@ -47,7 +51,7 @@ export function newPoolSetup(
   workers: number,
 ): PoolSetup {
   return {
-    buffer: new SharedArrayBuffer((headCells + workers + (slotsMax + 1) * slotCells) * 4),
+    buffer: new SharedArrayBuffer((firstWorkerCell + workers * workerCells + (slotsMax + 1) * slotCells) * 4),
     queryBytes,
     headBytes,
     workers,
@@ -68,10 +72,29 @@ export class MemoryPool {
    * seconds.
    */
   get limitBytes(): number {
-    const { queryBytes, headBytes, workers } = this.setup
-    let unused = headBytes
-    for (let worker = 0; worker < workers; worker++) unused -= this.#bytesAt(headCells + worker)
-    return Math.min(queryBytes + Math.max(0, unused) / 2, kibMax * 1024)
+    return Math.min(this.#budgetedBytes(), kibMax * 1024)
+  }
+
+  #budgetedBytes(): number {
+    const { queryBytes, headBytes } = this.setup
+    return queryBytes + Math.max(0, headBytes - this.#sumOfWorkers(head)) / 2
+  }
+
+  /**
+   * What caches may borrow (cache-loan.ts): the memory beyond their own share that queries could get, and have not
+   * reserved. Infinity without a limit.
+   */
+  get spareBytes(): number {
+    const { queryBytes } = this.setup
+    if (queryBytes === Infinity) return Infinity
+    const room = this.#bytesAt(roomCell)
+    const availableBytes = room === 0 ? this.#budgetedBytes() : Math.min(this.#budgetedBytes(), room)
+    return Math.max(0, availableBytes - Math.max(queryBytes, this.reservedBytes))
+  }
+
+  /** The borrowed memory that caches have filled. */
+  get borrowedBytes(): number {
+    return this.#sumOfWorkers(borrowed)
   }
 
   /**
@@ -89,9 +112,12 @@ export class MemoryPool {
     return room > 0 && room < Math.min(this.setup.queryBytes, kibMax * 1024)
   }
 
-  /** Records how much memory the process has for queries, as measured, including what they have reserved. */
+  /**
+   * Records how much memory the process has for queries, as measured, including what they have reserved. What caches
+   * have borrowed is added, because they give it back.
+   */
   setRoom(bytes: number): void {
-    Atomics.store(this.#cells, roomCell, Math.max(1, kibOf(bytes)))
+    Atomics.store(this.#cells, roomCell, Math.max(1, kibOf(bytes + this.borrowedBytes)))
   }
 
   /** The most that one query can get. */
@@ -112,7 +138,11 @@ export class MemoryPool {
   }
 
   setHeadBytes(worker: number, bytes: number): void {
-    Atomics.store(this.#cells, headCells + worker, kibOf(bytes))
+    Atomics.store(this.#cells, firstWorkerCell + worker * workerCells + head, kibOf(bytes))
+  }
+
+  setBorrowedBytes(worker: number, bytes: number): void {
+    Atomics.store(this.#cells, firstWorkerCell + worker * workerCells + borrowed, kibOf(bytes))
   }
 
   /** While queries wait, small ones cannot grow large, because they would take every byte that becomes free. */
@@ -196,7 +226,14 @@ export class MemoryPool {
   }
 
   #at(slot: number): number {
-    return headCells + this.setup.workers + slot * slotCells
+    return firstWorkerCell + this.setup.workers * workerCells + slot * slotCells
+  }
+
+  #sumOfWorkers(cell: number): number {
+    let bytes = 0
+    for (let worker = 0; worker < this.setup.workers; worker++)
+      bytes += this.#bytesAt(firstWorkerCell + worker * workerCells + cell)
+    return bytes
   }
 
   #bytesAt(cell: number): number {

@@ -511,6 +511,7 @@ export class StorageWorkers {
     running.worker = null
     // Invalidates the cached responses about this worker's labels
     Atomics.add(this.#labelStamps, running.index, 1)
+    this.queryMemory.pool.setBorrowedBytes(running.index, 0)
     running.outbox.clear()
     for (const end of running.applying.splice(0)) end()
     this.#requests.rejectOf(

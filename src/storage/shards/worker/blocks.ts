@@ -10,6 +10,7 @@
 // open, but reads skip parts of it; a broken one could not be opened.
 import type { Logger } from '../../../core/base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../../core/base/memory/memory-budget.ts'
+import type { Borrower } from '../../../core/base/query-memory/cache-loan.ts'
 import type { MetricFamily } from '../../../core/base/metrics.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { stepsWhile, type Steps } from '../../../core/base/steps.ts'
@@ -75,6 +76,8 @@ export class WorkerBlocks {
   readonly #manifests: Manifests
   readonly #hinted: WorkerBlocksDependencies['hinted']
   readonly #cache: PageCache
+  /** The cache, which may grow beyond its share. */
+  readonly borrower: Borrower
   /** The blocks that this worker manages, by ULID. */
   readonly #blocks = new Map<string, BlockReader>()
   /** The foreign blocks that another worker manages. */
@@ -107,7 +110,9 @@ export class WorkerBlocks {
     this.#manifests = manifests
     this.#hinted = hinted
     const { memory = memoryBudget(Infinity), workers = 1 } = setup
-    this.#cache = new PageCache(cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers)
+    const ownBytes = cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers
+    this.#cache = new PageCache(ownBytes)
+    this.borrower = { cache: this.#cache, ownBytes, wantedBytes: pageCacheBytes }
     this.#foreign = new ForeignBlocks({
       disk,
       cache: this.#cache,

@@ -31,23 +31,38 @@ interface Entry {
 
 export class PageCache {
   /** Buffers for reading chunks, which bypass the cached pages. */
-  readonly buffers: ReadBuffers
+  readonly buffers = new ReadBuffers(0)
   /** The label names and values of the blocks' indexes. */
-  readonly symbols: SymbolCache
+  readonly symbols = new SymbolCache(0)
   /** Samples that stand in for whole chunks in queries with long windows. */
-  readonly summaries: SummaryCache
+  readonly summaries = new SummaryCache(0)
   /** For pages and decoded values, and for summaries, which may take half of it. */
-  readonly budgetBytes: number
+  #budgetBytes = 0
   /** Pages have numbers as keys, and decoded values strings. The order of insertion is the queue for eviction. */
   readonly #entries = new Map<number | string, Entry>()
   #bytes = 0
   #files = 0
 
   constructor(budgetBytes: number) {
-    this.buffers = new ReadBuffers(budgetBytes * buffersShare)
-    this.symbols = new SymbolCache(Math.max(budgetBytes * symbolsShare, pageBytes))
-    this.budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
-    this.summaries = new SummaryCache(this.budgetBytes / 2)
+    this.resize(budgetBytes)
+  }
+
+  /** Sets the limit of all parts together, and drops what exceeds it. Running reads keep what they refer to. */
+  resize(budgetBytes: number): void {
+    this.buffers.resize(budgetBytes * buffersShare)
+    this.symbols.resize(Math.max(budgetBytes * symbolsShare, pageBytes))
+    this.#budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
+    this.summaries.resize(this.#budgetBytes / 2)
+    this.#evict()
+  }
+
+  get budgetBytes(): number {
+    return this.#budgetBytes
+  }
+
+  /** The memory of all parts together. */
+  get bytes(): number {
+    return this.#bytes + this.summaries.bytes + this.symbols.bytes + this.buffers.bytes
   }
 
   get residentBytes(): number {
@@ -104,6 +119,10 @@ export class PageCache {
   #add(key: number | string, value: unknown, sizeBytes: number): void {
     this.#entries.set(key, { value, sizeBytes, used: false })
     this.#bytes += sizeBytes
+    this.#evict()
+  }
+
+  #evict(): void {
     while (this.#bytes + this.summaries.bytes > this.budgetBytes && this.#entries.size > 1) {
       const [oldest, entry] = this.#entries.entries().next().value!
       this.#entries.delete(oldest)

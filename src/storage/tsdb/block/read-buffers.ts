@@ -39,14 +39,32 @@ export class ReadBuffer {
     this.start = offset
     this.end = offset + length
   }
+
+  /** Gives up the memory, which a reader that still refers to this buffer would otherwise keep. */
+  free(): void {
+    this.file = null
+    this.bytes = new Uint8Array(0)
+    this.view = new DataView(this.bytes.buffer)
+  }
 }
 
 export class ReadBuffers {
   readonly #buffers = new Map<File, ReadBuffer>()
-  readonly #countMax: number
+  #countMax = 1
 
   constructor(budgetBytes: number) {
+    this.resize(budgetBytes)
+  }
+
+  get bytes(): number {
+    let bytes = 0
+    for (const buffer of this.#buffers.values()) bytes += buffer.bytes.length
+    return bytes
+  }
+
+  resize(budgetBytes: number): void {
     this.#countMax = Math.max(1, Math.floor(budgetBytes / bufferBytes))
+    for (const file of this.#buffers.keys()) if (this.#buffers.size > this.#countMax) this.drop(file)
   }
 
   /**
@@ -66,10 +84,9 @@ export class ReadBuffers {
     return buffer
   }
 
-  /** Frees the buffer of a closed file. */
+  /** Frees the buffer of a file. */
   drop(file: File): void {
-    const buffer = this.#buffers.get(file)
-    if (buffer !== undefined) buffer.file = null
+    this.#buffers.get(file)?.free()
     this.#buffers.delete(file)
   }
 }

@@ -20,7 +20,7 @@ const usualLength = 7
 export const idleTrimsMax = 10
 
 export class SummaryCache {
-  readonly #bytesMax: number
+  #bytesMax: number
   /** By block, then by a key for the selector, the window and the kind of summary. */
   readonly #tables = new Map<object, Map<string, SummaryTable>>()
   #bytes = 0
@@ -31,6 +31,12 @@ export class SummaryCache {
 
   get bytes(): number {
     return this.#bytes
+  }
+
+  /** Sets the limit, and frees the tables of one block after the other until the rest fits. */
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax
+    for (const block of this.#tables.keys()) if (this.#bytes > bytesMax) this.drop(block)
   }
 
   /**

@@ -6,12 +6,21 @@
 const entryBytes = 64
 
 export class SymbolCache {
-  readonly #budgetBytes: number
+  #budgetBytes: number
   readonly #maps = new Set<Map<number, string>>()
   #bytes = 0
 
   constructor(budgetBytes: number) {
     this.#budgetBytes = budgetBytes
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  resize(budgetBytes: number): void {
+    this.#budgetBytes = budgetBytes
+    if (this.#bytes > budgetBytes) this.clear()
   }
 
   add(map: Map<number, string>, reference: number, text: string): void {

@@ -1,0 +1,74 @@
+// Lends memory that the head and the queries leave unused to the caches of a storage worker. Under a small limit, their
+// own share does not hold the index pages of one dashboard, while most of the head's share is free.
+//
+// The loan falls as soon as the memory is needed, but rises only about once a minute. Otherwise a cache would be filled
+// and emptied again for each large query.
+import type { MemoryPool } from './pool.ts'
+
+export interface ResizableCache {
+  /** The memory of its entries. */
+  readonly bytes: number
+  /** Sets its limit, and drops the entries that exceed it. */
+  resize(bytesMax: number): void
+}
+
+/** `ownBytes` is the cache's part of the budget, and `wantedBytes` its size on a server without a memory limit. */
+export type Borrower = Readonly<{ cache: ResizableCache; ownBytes: number; wantedBytes: number }>
+
+/** A loan is a multiple of this, so that not every new series resizes the caches. */
+const stepBytes = 1 << 20
+
+export class CacheLoan {
+  readonly #pool: MemoryPool
+  readonly #worker: Readonly<{ index: number; count: number }>
+  readonly #borrowers: readonly Borrower[]
+  /** What all caches together would like to borrow. */
+  readonly #wantedBytes: number
+  #loanBytes = 0
+
+  constructor(pool: MemoryPool, worker: Readonly<{ index: number; count: number }>, borrowers: readonly Borrower[]) {
+    this.#pool = pool
+    this.#worker = worker
+    this.#borrowers = borrowers.filter(({ ownBytes, wantedBytes }) => wantedBytes > ownBytes)
+    this.#wantedBytes = this.#borrowers.reduce((sum, { ownBytes, wantedBytes }) => sum + wantedBytes - ownBytes, 0)
+    this.renew()
+  }
+
+  /** Borrows as much as is spare now. To be called about once a minute. */
+  renew(): void {
+    this.#resize(Math.max(this.#loanBytes, this.#allowedBytes()))
+  }
+
+  /**
+   * Gives back what is no longer spare, and returns the size of the dropped entries. To be called whenever the head or
+   * a query may have grown.
+   */
+  repay(): number {
+    if (this.#loanBytes === 0) return 0
+    const beforeBytes = this.#publishUsage()
+    const allowedBytes = this.#allowedBytes()
+    if (allowedBytes >= this.#loanBytes) return 0
+    this.#resize(allowedBytes)
+    return beforeBytes - this.#publishUsage()
+  }
+
+  #allowedBytes(): number {
+    const spareBytes = this.#pool.spareBytes / this.#worker.count
+    return Math.min(this.#wantedBytes, Math.floor(spareBytes / stepBytes) * stepBytes)
+  }
+
+  /** Returns the part of the loan that the caches have filled, and records it in the pool. */
+  #publishUsage(): number {
+    const excess = this.#borrowers.reduce((sum, { cache, ownBytes }) => sum + Math.max(0, cache.bytes - ownBytes), 0)
+    // A cache has a minimum size, which may exceed a tiny share
+    const bytes = Math.min(excess, this.#loanBytes)
+    this.#pool.setBorrowedBytes(this.#worker.index, bytes)
+    return bytes
+  }
+
+  #resize(loanBytes: number): void {
+    this.#loanBytes = loanBytes
+    for (const { cache, ownBytes, wantedBytes } of this.#borrowers)
+      cache.resize(ownBytes + (wantedBytes - ownBytes) * (loanBytes / this.#wantedBytes))
+  }
+}
