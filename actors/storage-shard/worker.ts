@@ -44,6 +44,7 @@ import { Scrub } from '../../src/storage/shards/worker/repair/scrub.ts'
 import type { Loss } from '../../protocols/bus/repair-messages.ts'
 import { ShardLoader } from '../../src/storage/shards/worker/shard-loader.ts'
 import { RecentSamples } from '../../src/storage/shards/worker/recent-samples.ts'
+import { WarmUp } from '../../src/storage/query/warm-up.ts'
 
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
@@ -171,7 +172,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
   }
 
-  const stopBackgroundWork = (): void => [jobs, scrub, schedule].forEach((part) => part.stop())
+  const warmUp = new WarmUp(state)
+  const stopBackgroundWork = (): void => [jobs, scrub, schedule, warmUp].forEach((part) => part.stop())
   const dispatcher = new RequestDispatcher({
     handlers: workerRequests(state),
     setup,
@@ -218,9 +220,12 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     // Queries that fix their view of the head from now on must see these records
     if (message.kind === 'records') head.views.advance()
     queryPool.setHeadBytes(setup.worker, headBytes(head))
+    memory.limitCaches()
     if (message.kind === 'request') dispatcher.take(message, state)
     else openShards.onMessage(message)
-    memory.limitCaches()
+
+    if (message.kind === 'request' && message.reservation !== 0) warmUp.noteQuery()
+    if (message.kind === 'caughtUp' && !openShards.isReplaying) warmUp.start()
   }
   port.onMessage((message) => receive(message as ToWorker, 'idle'))
 }
