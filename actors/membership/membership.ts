@@ -3,7 +3,7 @@
 //
 // The table lists the members, each shard's replicas (`ready` are the in-sync ones), and who does which work. An item
 // of work is a target or a rule group.
-import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { ClusterTable, TableRow, StatedRules } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
@@ -252,6 +252,8 @@ export interface Membership {
   unappliedOf(node: NodeId): readonly SpooledId[]
   /** Records in the table that this node receives remote write or OTLP. */
   noteReceivedWrite(): void
+  /** Records this node's retention rules in the table; undefined if it has none. */
+  stateRetentionRules(rules: StatedRules | undefined): void
   /** Reads the table from NATS. Throws UNAVAILABLE. */
   refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through NATS; otherwise undefined. */

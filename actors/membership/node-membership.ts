@@ -17,6 +17,7 @@ import {
   type ClusterNode,
   type ClusterTable,
   type TableRow,
+  type StatedRules,
 } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, Heartbeat, ScrapeTrouble, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
@@ -414,6 +415,10 @@ export class NodeMembership implements Membership {
 
   noteReceivedWrite(): void {
     this.#entry.noteReceivedWrite()
+  }
+
+  stateRetentionRules(rules: StatedRules | undefined): void {
+    this.#entry.stateRetentionRules(rules)
   }
 
   async refresh(): Promise<void> {

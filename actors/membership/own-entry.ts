@@ -1,6 +1,6 @@
 // Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, whether it
-// receives writes, and the address and certificate by which others reach it.
-import { nodeOf, type ClusterTable, type Incarnation } from '../../protocols/bus/cluster-table.ts'
+// receives writes, its retention rules, and the address and certificate by which others reach it.
+import { nodeOf, type ClusterTable, type Incarnation, type StatedRules } from '../../protocols/bus/cluster-table.ts'
 import { newestFormat } from '../../protocols/bus/older-members.ts'
 import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'
 import type { Membership } from './membership.ts'
@@ -20,6 +20,7 @@ export class OwnEntry {
   readonly #headBytes: number
   #isPublishing = false
   #hasReceivedWrite = false
+  #retentionRules: StatedRules | undefined
 
   constructor(options: MembershipOptions, deps: OwnEntryDependencies) {
     this.#options = options
@@ -31,6 +32,12 @@ export class OwnEntry {
   noteReceivedWrite(): void {
     if (this.#hasReceivedWrite) return
     this.#hasReceivedWrite = true
+    void this.publish()
+  }
+
+  stateRetentionRules(rules: StatedRules | undefined): void {
+    if (isSameRules(rules, this.#retentionRules)) return
+    this.#retentionRules = rules
     void this.publish()
   }
 
@@ -52,21 +59,27 @@ export class OwnEntry {
     const entry = nodeOf(table, number)
     if (entry === undefined || fence !== null) return null
 
-    // These four must be checked again and again, because an older release drops them when it changes the table.
+    // These five must be checked again and again, because an older release drops them when it changes the table.
     const reads = newestFormat
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation
     const receivesWrites = this.#hasReceivedWrite || entry.receivesWrites
+    const retentionRules = this.#retentionRules
     const isCurrent =
       entry.address === address &&
       entry.certificate === certificate &&
       entry.reads === reads &&
       entry.headBytes === headBytes &&
       entry.receivesWrites === receivesWrites &&
+      isSameRules(entry.retentionRules, retentionRules) &&
       entry.incarnation?.id === incarnation?.id
     if (isCurrent) return null
 
-    const updated = { ...entry, address, certificate, reads, headBytes, receivesWrites, incarnation }
+    const updated = { ...entry, address, certificate, reads, headBytes, receivesWrites, retentionRules, incarnation }
     return { nodes: table.nodes.map((node) => (node === entry ? updated : node)) }
   }
+}
+
+function isSameRules(a: StatedRules | undefined, b: StatedRules | undefined): boolean {
+  return a?.digest === b?.digest && a?.isInForce === b?.isInForce
 }

@@ -338,6 +338,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     setBlockOptions: (options) => {
       cuts.setOptions(options)
       compaction.options = options
+      blocks.expired.setCutoffs(options.cutoffs ?? null)
       return done
     },
     snapshotTo: async ({ directory, skipHead }) => {
@@ -424,6 +425,16 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return done
     },
     conversionState: () => ({ body: compaction.conversion.state }),
+    startExpiryCheck: () => {
+      compaction.expiry.startCheck()
+      return done
+    },
+    startExpiry: ({ ulid }) => {
+      compaction.expiry.startRewrite(ulid)
+      return done
+    },
+    dropExpiredBlock: ({ ulid }) => ({ body: compaction.expiry.drop(ulid) }),
+    expiryStatus: () => ({ body: compaction.expiry.status() }),
     replicaSizes: () => ({ body: replicaSizes(state) }),
     // Writes copies of the blocks, merged into one for each window, for tools that reject overlapping blocks
     writeWholeBlocks: ({ directory, plan }) => {

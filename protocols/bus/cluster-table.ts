@@ -41,12 +41,17 @@ export type ClusterNode = Readonly<{
   headBytes?: number | undefined
   /** Set once the node has received remote write or OTLP. Releases up to 0.8 drop this field. */
   receivesWrites?: boolean | undefined
+  /** Missing if the node has no retention rules, or is starting. Releases up to 0.8 drop this field. */
+  retentionRules?: StatedRules | undefined
   state: NodeState
   /**
    * The newest incarnation of the node. All older ones are fenced. Missing if an older version wrote the table last.
    */
   incarnation?: Incarnation | undefined
 }>
+
+/** A digest of a node's retention rules, and whether their delay has passed. */
+export type StatedRules = Readonly<{ digest: string; isInForce: boolean }>
 
 /**
  * One run of a node's process. `epoch` grows with each start; `id` is random, and tells apart two processes that chose
@@ -158,6 +163,7 @@ const node = object({
   reads: withDefault<number | undefined>(count, undefined),
   headBytes: withDefault<number | undefined>(count, undefined),
   receivesWrites: withDefault<boolean | undefined>(flag, undefined),
+  retentionRules: withDefault<StatedRules | undefined>(object({ digest: text, isInForce: flag }), undefined),
   state,
   incarnation: withDefault<Incarnation | undefined>(object({ epoch: count, id: text }), undefined),
 })

@@ -57,6 +57,8 @@ export const firstFormats = {
   pairLookups: 7,
   /** Incidents do not say that their data ended. Such a node drops that fact, and would fetch them again and again. */
   dataEnds: 7,
+  /** Retention rules remove nothing. */
+  retentionRules: 7,
 } as const
 export type Capability = keyof typeof firstFormats
 
@@ -109,6 +111,12 @@ export function upgradeForSplits(table: ClusterTable): string | null {
 export function upgradeForDenseBlocks(table: ClusterTable): string | null {
   const names = membersWithout(table, 'denseBlocks').map(({ name }) => name)
   return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.8.0: ${names.join(', ')}`
+}
+
+/** What the operator must do before retention rules can act; null if nothing. */
+export function upgradeForRetentionRules(table: ClusterTable): string | null {
+  const names = membersWithout(table, 'retentionRules').map(({ name }) => name)
+  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.9.0: ${names.join(', ')}`
 }
 
 /**

@@ -1,6 +1,7 @@
 // What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know
 // none of it.
 import type { Offset, ShardId } from '../../src/core/model/ids.ts'
+import type { Cutoffs } from '../../src/core/model/retention-cutoffs.ts'
 import type { BatchDeletion } from './batch-parts.ts'
 
 /** A closed range of sample times. */
@@ -30,6 +31,8 @@ export type ReplicaSummary = Readonly<{
   settled: TimeSpan
   /** Changes with each deletion that the replica applies. */
   deletions: number
+  /** Set if retention rules act, or have acted, on the replica: it may lack the samples before these. */
+  cutoffs?: Cutoffs | undefined
 }>
 
 /** What the import of a block adds to each shard that has series in it, while the hive has this number of shards. */

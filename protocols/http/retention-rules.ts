@@ -6,7 +6,8 @@ export type RetentionRuleData = Readonly<{
   timeMs: number
 }>
 
-export type RetentionHoldReason = 'members' | 'clock' | 'sidecar' | 'space' | 'damage' | 'busy' | 'failure'
+export const retentionHoldReasons = ['members', 'clock', 'sidecar', 'space', 'damage', 'busy', 'failure'] as const
+export type RetentionHoldReason = (typeof retentionHoldReasons)[number]
 
 /** Why samples stay although their time has passed. */
 export type RetentionHold = Readonly<{

@@ -32,6 +32,7 @@ import type { RolePorts } from '../server/prometheus/role-parts.ts'
 import { Incidents } from '../server/incidents/incidents.ts'
 import { Roles } from '../server/prometheus/roles.ts'
 import { openStorage, type Storage } from '../server/storage/storage.ts'
+import type { StorageSettings } from '../server/storage/storage-options.ts'
 import {
   alertmanagerConfiguration,
   nodeConfiguration,
@@ -107,6 +108,8 @@ export class HiveWorld {
   readonly extraTargets = new Map<string, readonly string[]>()
   /** By node: further groups that its service discovery returns (loopback-edits.ts). */
   readonly loopbackJobs = new Map<string, readonly DiscoveredGroup[]>()
+  /** By node: the retention rules that it reads at a start. */
+  readonly retentionRules = new Map<string, StorageSettings['retentionRules']>()
   /** Share of calls that the pager refuses. */
   pagerFails = 0
   /** Wall time at which a node of a second hive last exited, to join the first hive; −Infinity if none has. */
@@ -474,7 +477,7 @@ export class HiveWorld {
       hive: member.gossip,
       incidents: incidents.recorder,
     })
-    const storage = await this.#openStorage(deps, member)
+    const storage = await this.#openStorage(name, deps, member)
     incidents.open()
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
 
@@ -524,7 +527,7 @@ export class HiveWorld {
       hive: null,
       incidents: incidents.recorder,
     })
-    const storage = await this.#openStorage(ports, null)
+    const storage = await this.#openStorage(name, ports, null)
     incidents.open()
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
@@ -571,7 +574,11 @@ export class HiveWorld {
   }
 
   /** @param member null for a lone server. */
-  async #openStorage({ disk, clock, random, logger }: MachinePorts, member: MemberStorage | null): Promise<Storage> {
+  async #openStorage(
+    name: string,
+    { disk, clock, random, logger }: MachinePorts,
+    member: MemberStorage | null,
+  ): Promise<Storage> {
     const { chunkRangeMs, retentionMs = 0, snapshotEveryMs } = this.#options
     const storage = await openStorage(
       {
@@ -581,6 +588,7 @@ export class HiveWorld {
         ...oldSequences(this.#options.countersNear),
         ...this.#options.storage,
         blocks: { ...smallWorld.blocks, retentionMs, ...this.#options.storage?.blocks },
+        retentionRules: this.retentionRules.get(name),
         chunkRangeMs,
         ...(snapshotEveryMs !== undefined && { snapshotEveryMs }),
         shards: member?.firstShards ?? this.shards,

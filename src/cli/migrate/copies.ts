@@ -2,7 +2,7 @@
 // when it is merged or made dense, so the absence of that name says nothing.
 import { smallest } from '../../core/base/extremes.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
-import { expiredUntilMs } from '../../storage/retention/expiry-record.ts'
+import { expiredUntilMs, wasEmptied } from '../../storage/retention/expiry-record.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { readMeta, type BlockMeta } from '../../storage/tsdb/block/meta.ts'
 import { isIntactBlock } from '../../storage/tsdb/block/verify.ts'
@@ -26,7 +26,7 @@ export function dispensableTest(disk: Disk, old: string, own: string): (ulid: st
     if (original === null || disk.exists(`${own}/damaged-${ulid}`)) return false
 
     const copies = disk.exists(`${own}/${ulid}`) ? [original] : successorsOf(original, readableMetas(disk, own), isHive)
-    if (copies.length === 0) return original.maxTime <= expiredUntilMs(disk, own)
+    if (copies.length === 0) return original.maxTime <= expiredUntilMs(disk, own) || wasEmptied(disk, own, original)
 
     const failed = copies.find((copy) => !isIntact(copy))
     // The server may have replaced the block while it was read

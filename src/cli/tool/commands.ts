@@ -165,6 +165,13 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     async (paths: string[], flags: CheckFlags) =>
       (await import('./check/dashboards.ts')).checkDashboards(paths, flags, io),
   ).option('--lint-fatal', 'exit with status 3 if there are any', false)
+  verb(
+    check,
+    'retention <files...>',
+    'Checks files of --storage.retention.file.',
+    async (files: string[], flags: Readonly<{ retentionTime?: number }>) =>
+      (await import('./check/retention.ts')).checkRetention(files, flags.retentionTime ?? 0, io),
+  ).option('--retention-time <duration>', 'the general retention, which no rule may exceed', readDuration)
   verb(check, 'web-config <files...>', 'Checks web configuration files.', async (files: string[]) =>
     (await import('./check/web-config.ts')).checkWebConfig(files, io),
   )

@@ -1,7 +1,7 @@
 // Retention rules (--storage.retention.file): how long each series is kept. The first rule that matches a series
 // decides, and a series without one has the general retention.
 import { labelValue, type Labels } from './labels.ts'
-import type { Matcher } from './matcher.ts'
+import { matchersKey, type Matcher } from './matcher.ts'
 import { compileMatchers } from './matching.ts'
 
 export type RetentionRule = Readonly<{
@@ -21,8 +21,13 @@ export const defaultDelayMs = 48 * 3_600_000
 
 export const noRetentionRules: RetentionRules = { rules: [], delayMs: defaultDelayMs }
 
+/** Equal for the same rules in the same order, whatever their quotes and spaces. Nodes of a hive compare it. */
+export function rulesKey(rules: readonly RetentionRule[]): string {
+  return JSON.stringify(rules.map(({ matchers, timeMs }) => [matchersKey(matchers), timeMs]))
+}
+
 /** Returns a function that gives the index of a series' rule, or null if the series has the general retention. */
-export function ruleFinder(rules: readonly RetentionRule[]): (labels: Labels) => number | null {
+export function ruleFinder(rules: readonly Pick<RetentionRule, 'matchers'>[]): (labels: Labels) => number | null {
   const compiled = rules.map(({ matchers }) => compileMatchers(matchers))
   return (labels) => {
     const index = compiled.findIndex((all) => all.every((one) => one.matches(labelValue(labels, one.name))))

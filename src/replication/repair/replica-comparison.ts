@@ -4,8 +4,13 @@
 //
 // A loss is a time range in which a replica may lack samples. A replica's `settled` range is the time whose samples are
 // all in blocks: after what retention has removed, and before the head.
+//
+// Retention rules reach replicas at different moments. So both leave out what the local one may have removed by them.
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { nodeSupports } from '../../../protocols/bus/older-members.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { cutoffsKey, latestCutoffMs, type Cutoffs } from '../../core/model/retention-cutoffs.ts'
 import { operationRequest } from '../peers/operation-request.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
@@ -51,7 +56,12 @@ export class ReplicaComparison {
   async *lacks(shard: ShardId, node: NodeId): AsyncGenerator<Readonly<{ span: TimeSpan; own: number; other: number }>> {
     const { number } = this.#deps.membership
     const before = await this.summary(shard, number)
-    const found = differences(before, await this.summary(shard, node))
+    const cutoffs = this.#cutoffsOf(before)
+    // An older release would count the expired samples too
+    const knowsRules = nodeSupports(this.#deps.membership.table, node, 'retentionRules')
+    const found = differences(before, await this.summary(shard, node), cutoffs).filter(
+      ({ startMs }) => knowsRules || startMs >= latestCutoffMs(cutoffs),
+    )
 
     // Forget the differences that no longer exist
     const known = this.#harmless.get(`${shard} ${node}`)
@@ -62,8 +72,9 @@ export class ReplicaComparison {
       if (harmless.has(fingerprint)) continue
       // Counts are comparable only while the whole range is in blocks and has no known loss. Counting takes long, so
       // this is checked again after each count
-      const checkComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
-        if (deletions !== before.deletions)
+      const checkComparable = (summary: ReplicaSummary): boolean => {
+        const { deletions, settled, losses } = summary
+        if (deletions !== before.deletions || keyIn(span, this.#cutoffsOf(summary)) !== keyIn(span, cutoffs))
           throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
         return (
           settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
@@ -73,12 +84,18 @@ export class ReplicaComparison {
 
       // The other replica counts first. When the local replica counts, it then has all records that the other had, and
       // no deletion that the other lacked.
-      const other = await this.#request(node, repairOperations.countSamples, { shard, span })
+      const other = await this.#request(node, repairOperations.countSamples, { shard, span, cutoffs })
       if (!checkComparable(await this.summary(shard, number))) continue
-      const own = await this.#request(number, repairOperations.countSamples, { shard, span })
+      const own = await this.#request(number, repairOperations.countSamples, { shard, span, cutoffs })
       if (own >= other) harmless.add(fingerprint)
       else if (checkComparable(await this.summary(shard, number))) yield { span, own, other }
     }
+  }
+
+  /** Once no member has rules any more, a replica gets back what another one still has. */
+  #cutoffsOf({ cutoffs = [] }: ReplicaSummary): Cutoffs {
+    const hasRules = currentNodes(this.#deps.membership.table).some((node) => node.retentionRules !== undefined)
+    return hasRules ? cutoffs : []
   }
 
   /** Runs an operation on a replica that has reached the end of the log. */
@@ -111,7 +128,7 @@ export class ReplicaComparison {
  * The ranges in which the other replica has a block that the local replica lacks, within the local replica's settled
  * times. Oldest first.
  */
-function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
+function differences(own: ReplicaSummary, other: ReplicaSummary, cutoffs: Cutoffs): Difference[] {
   const print = ({ ulid, samples, tombstones }: BlockSummary): string => `${ulid} ${samples} ${tombstones}`
   const known = new Set(own.blocks.map(print))
   return other.blocks
@@ -124,6 +141,10 @@ function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
     .sort((a, b) => a.startMs - b.startMs)
     .map((span) => {
       const sides = [own, other].map(({ blocks }) => blocks.filter((block) => overlaps(block, span)).map(print))
-      return { ...span, fingerprint: JSON.stringify([span, sides]) }
+      return { ...span, fingerprint: JSON.stringify([span, sides, keyIn(span, cutoffs)]) }
     })
+}
+
+function keyIn({ startMs, endMs }: TimeSpan, cutoffs: Cutoffs): string {
+  return cutoffsKey(cutoffs, startMs, endMs + 1)
 }

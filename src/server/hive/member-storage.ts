@@ -29,6 +29,7 @@ import { SlowServers } from '../../replication/writing/slow-servers.ts'
 import type { PeerResponderDependencies } from '../../replication/peers/peer-responder.ts'
 import { Peers } from '../../replication/peers/peers.ts'
 import { HiveRemoteWrite } from '../../replication/sending/remote-write.ts'
+import { TableRuleAgreement } from '../../replication/disk/rule-agreement.ts'
 import { RetentionHorizon } from '../../replication/disk/retention-horizon.ts'
 import { SplitWriter } from '../../replication/splitting/split-writer.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
@@ -66,6 +67,7 @@ export class MemberStorage implements HivePart {
   readonly held: readonly ShardId[]
   /** The time up to which all nodes delete blocks, for retention by size. */
   readonly horizon: RetentionHorizon
+  readonly retentionRules: TableRuleAgreement
   readonly recovery: ReplicaRecovery
   readonly #partsStarted = Promise.withResolvers<MemberParts>()
   /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
@@ -103,6 +105,7 @@ export class MemberStorage implements HivePart {
     this.id = membership.table.hive
     this.#origins = new BlockOrigins({ ...deps, hive: this.id })
     this.horizon = new RetentionHorizon(deps.bus, deps.clock)
+    this.retentionRules = new TableRuleAgreement(membership)
     this.#slowServers = new SlowServers(deps)
     this.#logStatus = new LogStatus(deps.log, deps.clock, (shard, durationMs) =>
       this.#slowServers.note(shard, durationMs),

@@ -5,6 +5,7 @@
 import type { Accounting } from '../../core/model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../replication/sending/remote-write.ts'
 import type { RetentionInHive } from '../../storage/retention/maintenance.ts'
+import type { RuleAgreement } from '../../storage/retention/rules/rule-retention.ts'
 import type { RemoteWrite } from '../../storage/remote-write/manager.ts'
 import type { LogAppender, RecordLog } from '../../storage/shards/main/appender.ts'
 import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
@@ -20,6 +21,7 @@ import type { Layout } from '../../storage/data-directory/layout.ts'
 export interface HivePart extends RetentionInHive {
   /** Decides how a replica continues whose log was trimmed, lost or replaced. */
   readonly recovery: OtherReplicas
+  readonly retentionRules: RuleAgreement
   /** The identity of the hive. */
   readonly id: string
   /** Called before any block is opened. @param previous the layout of the last run. */

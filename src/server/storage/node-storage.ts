@@ -101,7 +101,10 @@ export function openNodeStorage(
 }
 
 /** The settings of the storage that a reload may change. */
-export function storageSettings({ flags, features }: Settings, { config, seriesLimits }: Loaded): StorageSettings {
+export function storageSettings(
+  { flags, features }: Settings,
+  { config, seriesLimits, retention }: Loaded,
+): StorageSettings {
   const {
     retentionTimeMs,
     retentionSizeBytes,
@@ -126,6 +129,7 @@ export function storageSettings({ flags, features }: Settings, { config, seriesL
     outOfOrderTimeWindowMs,
     staleSeriesCompactionThreshold,
     seriesLimits,
+    retentionRules: retention,
     // Gives uploaded blocks other names than those of other servers in the bucket
     owner: config.global.externalLabels.length === 0 ? '' : printLabels(config.global.externalLabels),
   }

@@ -1,4 +1,5 @@
 // Metrics of the storage with Prometheus' names, from the status of the storage workers and the log.
+import { retentionHoldReasons } from '../../../protocols/http/retention-rules.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import type { MetricFamily, MetricKind, MetricSample } from '../../core/base/metrics.ts'
 import type { WorkerStatus } from '../../storage/shards/shared/worker-protocol.ts'
@@ -39,6 +40,7 @@ function familiesOf(storage: Storage, workers: readonly WorkerStatus[]): MetricF
     ...logMetrics(storage),
     ...maintenanceMetrics(storage, workers),
     ...conversionMetrics(storage.conversion),
+    ...retentionRuleMetrics(storage.retentionRules.status()),
     ...storage.logMetrics.families(storage.appender, storage.logFiles),
     ...added(workers.map((worker) => worker.families)),
   ]
@@ -69,6 +71,41 @@ function conversionMetrics(status: ConversionStatus): MetricFamily[] {
       'promhive_dense_conversions_failed_total',
       'Total number of conversions that failed, and left their block as it was.',
       failures,
+    ),
+  ]
+}
+
+function retentionRuleMetrics(status: ReturnType<Storage['retentionRules']['status']>): MetricFamily[] {
+  const { waiting = null, holds = [], pendingBlocks = 0, removed } = status ?? {}
+  return [
+    gauge(
+      'promhive_retention_rules_delay_end_timestamp_seconds',
+      'When new retention rules are expected to come into force; 0 if none wait.',
+      (waiting?.untilMs ?? 0) / 1000,
+    ),
+    gauge(
+      'promhive_retention_rules_pending_blocks',
+      'Number of blocks with samples that retention rules have yet to remove.',
+      pendingBlocks,
+    ),
+    gauge(
+      'promhive_retention_rules_held',
+      '1 while retention rules cannot remove some samples, by reason.',
+      retentionHoldReasons.map((reason) => ({
+        suffix: '',
+        labels: ['reason', reason],
+        value: Number(holds.some((hold) => hold.reason === reason)),
+      })),
+    ),
+    counter(
+      'promhive_retention_rules_removed_series_total',
+      'Total number of series from which retention rules have removed samples, counted once for each block.',
+      removed?.series ?? 0,
+    ),
+    counter(
+      'promhive_retention_rules_removed_bytes_total',
+      'Total size by which retention rules have reduced blocks.',
+      removed?.bytes ?? 0,
     ),
   ]
 }

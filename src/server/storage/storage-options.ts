@@ -2,6 +2,7 @@
 import type { MemoryBudget } from '../../core/base/memory/memory-budget.ts'
 import type { SeriesLimits } from '../../core/model/series-limits.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
+import type { RuleSettings } from '../../storage/retention/rules/rule-retention.ts'
 import type { BlockOptions } from '../../storage/shards/shared/worker-protocol.ts'
 
 export type StorageOptions = Readonly<{
@@ -36,6 +37,7 @@ export type StorageOptions = Readonly<{
    */
   replicaTags?: boolean
   blocks: BlockOptions
+  retentionRules?: RuleSettings['retentionRules']
   /** Blocks are converted to dense ones this long after their end. Default: 0, which means never. */
   denseAfterMs?: number
   /** How far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
@@ -74,5 +76,5 @@ export type StorageOptions = Readonly<{
 /** The options that a new configuration may change while the storage is open. */
 export type StorageSettings = Pick<
   StorageOptions,
-  'blocks' | 'outOfOrderTimeWindowMs' | 'staleSeriesCompactionThreshold' | 'owner' | 'seriesLimits'
+  'blocks' | 'outOfOrderTimeWindowMs' | 'staleSeriesCompactionThreshold' | 'owner' | 'seriesLimits' | 'retentionRules'
 >

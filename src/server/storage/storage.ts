@@ -44,6 +44,7 @@ import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from '../../storage/data-directory/older-deletions.ts'
 import { StoredSeries } from '../../storage/retention/usage/stored-series.ts'
 import { Maintenance, type Shipping } from '../../storage/retention/maintenance.ts'
+import { RuleRetention, withRuleTimes } from '../../storage/retention/rules/rule-retention.ts'
 import { layoutVersion, refuseNewerFormats } from '../../storage/data-directory/newer-formats.ts'
 import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import { recoverSnapshots } from '../../storage/data-directory/older-snapshots.ts'
@@ -116,6 +117,7 @@ export interface Storage {
   readonly conversion: ConversionStatus
   /** Measures what groups of series take on this node's disk. */
   readonly storedSeries: StoredSeries
+  readonly retentionRules: Pick<RuleRetention, 'status' | 'sets'>
   /** The local blocks that retention has removed. */
   readonly removals: Readonly<RemovalCounts>
   configure(settings: StorageSettings): Promise<void>
@@ -253,6 +255,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const conversion = new DenseConversion({ options, clock, logger: deps.logger, workers, layout: running, hive })
     // An older release must not join a hive that was founded on dense blocks
     if (running.isDense) void conversion.lockOutOlderReleases()
+    const rules = new RuleRetention({ options, disk, clock, logger: deps.logger, workers, hive }, options)
     const maintenance = new Maintenance({
       options,
       disk,
@@ -263,6 +266,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       logFiles,
       log: retained ?? undefined,
       conversion,
+      rules,
       hive,
     })
     const holders =
@@ -303,6 +307,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         return conversion.status()
       },
       storedSeries,
+      retentionRules: rules,
       removals: maintenance.removals,
       get shipping() {
         return maintenance.shipping
@@ -313,7 +318,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       async configure(next) {
         settings = next
         openAppender.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
-        await workers.setBlockOptions(next.blocks)
+        await rules.configure(next)
       },
       startScaling: (isolation) =>
         void (stopScaling = startScaling(options, deps, { workers, isolation, appender: openAppender })),
@@ -331,6 +336,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       async close() {
         stopScaling()
         conversion.stop()
+        rules.stop()
         await openAppender.drain()
         hive?.stop()
         await workers.stop()
@@ -491,7 +497,7 @@ function newWorkers(
       snapshotTailUs: options.snapshotTailUs ?? (hive === undefined ? snapshotTailUs : hiveSnapshotTailUs),
       snapshotQuietMs: hive === undefined ? snapshotQuietMs : hiveSnapshotQuietMs,
       sliceMs: options.sliceMs ?? sliceMs,
-      blocks: options.blocks,
+      blocks: withRuleTimes(options),
     },
     collectGarbage: deps.collectGarbage,
     freeBytes: deps.freeBytes,

@@ -1,8 +1,9 @@
 // ‹data›/promhive/expired.json: up to which time retention has removed blocks. By this record, `promhive migrate
-// --finish` tells an expired block from a lost one, whose original it must keep.
+// --finish` tells an expired block from a lost one, whose original it must keep. emptied.json beside it has the times
+// of the blocks of which retention rules have left nothing.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
-import { integer, object } from '../../core/base/shape.ts'
+import { integer, list, object } from '../../core/base/shape.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { readState, writeState } from '../../core/ports/state-file.ts'
 
@@ -21,6 +22,38 @@ export function recordExpiry(disk: Disk, dataDirectory: string, untilMs: number,
   try {
     if (disk.exists(`${dataDirectory}/promhive/takeover.json`) && untilMs > expiredUntilMs(disk, dataDirectory))
       writeState(disk, pathIn(dataDirectory), format, { untilMs: Math.floor(untilMs) })
+  } catch (thrown) {
+    logger.warn({ err: messageOf(thrown) }, 'cannot record which blocks have expired')
+  }
+}
+
+type Times = Readonly<{ minTime: number; maxTime: number }>
+
+const emptiedFormat = { shape: object({ ranges: list(object({ minTime: integer, maxTime: integer })) }) }
+
+const emptiedPathIn = (dataDirectory: string): string => `${dataDirectory}/promhive/emptied.json`
+
+function emptiedRanges(disk: Disk, dataDirectory: string): Times[] {
+  const record = readState(disk, emptiedPathIn(dataDirectory), emptiedFormat)
+  return record === null || typeof record === 'string' ? [] : record.ranges
+}
+
+export function wasEmptied(disk: Disk, dataDirectory: string, { minTime, maxTime }: Times): boolean {
+  return emptiedRanges(disk, dataDirectory).some((range) => range.minTime <= minTime && range.maxTime >= maxTime)
+}
+
+/** Like `recordExpiry`, for a block that had only samples which retention rules no longer keep. */
+export function recordEmptied(disk: Disk, dataDirectory: string, { minTime, maxTime }: Times, logger: Logger): void {
+  try {
+    if (!disk.exists(`${dataDirectory}/promhive/takeover.json`)) return
+    const ranges = emptiedRanges(disk, dataDirectory)
+    const touching = ranges.filter((range) => range.minTime <= maxTime && range.maxTime >= minTime)
+    const joined = {
+      minTime: Math.min(minTime, ...touching.map((range) => range.minTime)),
+      maxTime: Math.max(maxTime, ...touching.map((range) => range.maxTime)),
+    }
+    const others = ranges.filter((range) => !touching.includes(range))
+    writeState(disk, emptiedPathIn(dataDirectory), emptiedFormat, { ranges: [...others, joined] })
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'cannot record which blocks have expired')
   }

@@ -1,5 +1,5 @@
 // Regular work of a storage, about once a minute: shortens the log, removes blocks according to the retention, writes
-// copies of whole windows, starts conversions to dense blocks, and writes stale series to blocks.
+// copies of whole windows, starts retention rules and conversions to dense blocks, and writes stale series to blocks.
 import type { Logger } from '../../core/base/logger.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -18,6 +18,7 @@ import { recordExpiry } from './expiry-record.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
 import { LogRetention, type LogRoom, type OwnLog } from './log-retention.ts'
+import type { RuleRetention } from './rules/rule-retention.ts'
 import { uploadRoomBytes } from './upload-room.ts'
 import { repairOperations } from '../shards/shared/repair-operations.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
@@ -93,6 +94,7 @@ export type MaintenanceDependencies = Readonly<{
   log: OwnLog | undefined
   hive: RetentionInHive | undefined
   conversion: DenseConversion
+  rules: Pick<RuleRetention, 'run'>
 }>
 
 export class Maintenance {
@@ -181,7 +183,7 @@ export class Maintenance {
   }
 
   async run(settings: Settings): Promise<void> {
-    const { workers, options, conversion } = this.#deps
+    const { workers, options, conversion, rules, clock } = this.#deps
     const responses = await workers.requestAll(operations.maintain, null)
     this.diskWait = responses.find(({ diskWait }) => diskWait !== undefined)?.diskWait ?? null
     conversion.observe(responses.flatMap(({ blocks }) => blocks))
@@ -189,18 +191,27 @@ export class Maintenance {
     conversion.forget(removed)
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
     const hasJumped = this.#jumps.uploads.check()
-    if (!hasJumped && !this.#isClockDoubted && (this.shipping?.onCut || options.wholeBlocksDirectory))
-      await this.#copy(settings, responses, removed)
+    const mayCopy = !hasJumped && !this.#isClockDoubted
+    const copies = mayCopy && (this.shipping?.onCut || options.wholeBlocksDirectory)
+    const uncopied = new Set(copies ? await this.#copy(settings, responses, removed) : [])
+    await rules.run({
+      newestMs: Math.min(clock.nowMs(), largest(this.#blocks.map(({ meta }) => meta.maxTime))),
+      isClockDoubted: this.#isRetentionPaused || this.#isClockDoubted,
+      uncopied,
+    })
     conversion.start()
     await this.#cutStaleSeries(settings, responses)
   }
 
-  /** Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. */
+  /**
+   * Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. Returns the
+   * blocks that these copies need.
+   */
   async #copy(
     { owner = '' }: Settings,
     responses: readonly MaintainResponse[],
     removed: ReadonlySet<string>,
-  ): Promise<void> {
+  ): Promise<string[]> {
     const { workers, disk, options } = this.#deps
     const heads = responses.flatMap((response) => response.heads)
     const written = await this.#ended.write(heads)
@@ -218,17 +229,18 @@ export class Maintenance {
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
     this.shipping?.onCut?.(headFromMs)
     const { wholeBlocksDirectory = '' } = options
-    if (wholeBlocksDirectory !== '') {
-      const present = wholeBlockNames(disk, wholeBlocksDirectory)
-      const left = blocks.filter(({ ulid }) => !removed.has(ulid))
-      const plan = planWholeBlocks(left, { ...windows, present })
-      // A copy is written only once, so it waits for a damaged block
-      const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
-      const missing = plan.missing.filter(
-        ({ startMs, endMs }) => affecting(ofBlocks, [{ startMs, endMs: endMs - 1 }]).length === 0,
-      )
-      await this.#copyWindows(wholeBlocksDirectory, { ...plan, missing })
-    }
+    if (wholeBlocksDirectory === '') return []
+
+    const present = wholeBlockNames(disk, wholeBlocksDirectory)
+    const left = blocks.filter(({ ulid }) => !removed.has(ulid))
+    const plan = planWholeBlocks(left, { ...windows, present })
+    // A copy is written only once, so it waits for a damaged block
+    const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
+    const missing = plan.missing.filter(
+      ({ startMs, endMs }) => affecting(ofBlocks, [{ startMs, endMs: endMs - 1 }]).length === 0,
+    )
+    await this.#copyWindows(wholeBlocksDirectory, { ...plan, missing })
+    return plan.missing.flatMap(({ parts }) => parts)
   }
 
   /** Removes blocks according to the retention. @returns their names. */

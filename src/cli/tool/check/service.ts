@@ -5,6 +5,7 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
 import { parseObjstoreConfig } from '../../../config/objstore/config.ts'
+import { shortWindowWarnings } from '../../../config/retention/window-warnings.ts'
 import type { Environment } from '../../../core/yaml/environment.ts'
 import { parseServeFlags, unsupportedFlags } from '../../../config/serve-flags.ts'
 import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file.ts'
@@ -88,6 +89,8 @@ function checkFiles(words: readonly string[], { env, files }: Variables, io: Che
   const source = { ...io, env }
   const loaded = loadUsable(settings, source)
   report(settings.configFile, loaded.warnings, loaded.config.variables.secretNames)
+  if (loaded.retention !== undefined)
+    report(loaded.retention.file, shortWindowWarnings(loaded.retention.rules, loaded.groups, settings.promql), [])
   for (const file of named(flags['alertmanager.config.file'])) {
     const { warnings, variables } = checkAlertmanagerFiles(flags, source)
     report(file, warnings, variables.secretNames)

@@ -31,7 +31,7 @@ type ForObjects =
  * Evidence for the expiry of a local block. `copies` is null without a bucket, and empty if its blocks were removed on
  * purpose.
  */
-type ForExpiry = { reason: 'local'; limit: 'time' | 'size'; copies: readonly BucketCopy[] | null }
+type ForExpiry = { reason: 'local'; limit: 'time' | 'size' | 'rules'; copies: readonly BucketCopy[] | null }
 
 export type BucketRemoval = Readonly<{ ulid: string } & (ForMark | ForObjects)>
 export type LocalRemoval = Readonly<{ ulid: string } & ForExpiry>

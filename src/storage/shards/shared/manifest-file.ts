@@ -5,6 +5,7 @@ import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
+import type { Cutoffs } from '../../../core/model/retention-cutoffs.ts'
 import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { corrupt, damagedFileOf } from '../../tsdb/block/corrupt.ts'
 import { olderFields, olderProgress, withLedger, type AnyManifest } from './older-manifests.ts'
@@ -40,6 +41,8 @@ export type Manifest = Readonly<{
   deletedUntil: number
   /** The end of the newest block that retention has removed. */
   expiredMs: number
+  /** The last cutoffs by which retention rules have removed samples of a hive's replica. */
+  cutoffs?: Cutoffs
 }>
 
 export const emptyManifest: Manifest = {

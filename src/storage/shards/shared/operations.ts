@@ -26,6 +26,7 @@ import type {
 } from './query-protocol.ts'
 import type { ConversionHold, ConversionState } from './conversion.ts'
 import type { DecisionRange } from './decisions.ts'
+import type { ExpiryStatus } from './expiry.ts'
 import type { InheritedState } from './inherited-state.ts'
 import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
@@ -270,6 +271,13 @@ export const operations = {
   startConversion: operation<Readonly<{ ulid: string }>, null>('startConversion'),
   /** What has become of the last `startConversion`. */
   conversionState: operation<null, ConversionState>('conversionState'),
+  /** Begins to look for samples before the cutoffs of retention rules. */
+  startExpiryCheck: operation<null, null>('startExpiryCheck'),
+  /** Begins to rewrite a block without such samples, if the worker manages it. */
+  startExpiry: operation<Readonly<{ ulid: string }>, null>('startExpiry'),
+  /** Deletes a block if it has only such samples, and responds whether it has done so. */
+  dropExpiredBlock: operation<Readonly<{ ulid: string }>, boolean>('dropExpiredBlock'),
+  expiryStatus: operation<null, ExpiryStatus>('expiryStatus'),
   /** The disk space of each of the worker's shards. */
   replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
   /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */

@@ -12,6 +12,7 @@ import type {
   ReplicaSummary,
   TimeSpan,
 } from '../../../../protocols/bus/repair-messages.ts'
+import type { Cutoffs } from '../../../core/model/retention-cutoffs.ts'
 import { operation, type RangeRequest } from './operations.ts'
 
 /** Asks for the samples of a shard within `span`, as a block in `directory`. */
@@ -37,7 +38,8 @@ export const repairOperations = {
   /** Checks all files of a shard, or of all shards. Damage becomes losses. */
   scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
   summary: operation<OfShard, ReplicaSummary | null>('summary'),
-  countSamples: operation<OfShard & Readonly<{ span: TimeSpan }>, number | null>('countSamples'),
+  /** Leaves out the samples before `cutoffs`. */
+  countSamples: operation<OfShard & Readonly<{ span: TimeSpan; cutoffs?: Cutoffs }>, number | null>('countSamples'),
   importSizes: operation<Measurement, readonly (readonly [key: string, sizes: ImportSizes])[]>('importSizes'),
   addLoss: operation<OfShard & Readonly<{ id?: string; span: TimeSpan; cause: string }>, null>('addLoss'),
   /** Writes samples of a replica as a block, and returns the times in which that block may be incomplete. */

@@ -3,6 +3,7 @@
 //
 // A foreign block has series of all shards, such as one that Prometheus wrote. A shard's modulus is the power of two by
 // which it selects series hashes; a split doubles it. A loss is a time range in which a shard may lack samples.
+import type { Cutoffs } from '../../../core/model/retention-cutoffs.ts'
 import type { ErrorCode } from '../../../core/base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -94,6 +95,10 @@ export type BlockOptions = Readonly<{
   floatEncoding?: FloatEncoding
   /** Whether native histograms always use the encodings with start times. Default: only where start times are known. */
   histogramStarts?: boolean
+  /** The times of the retention rules that shorten the retention. Default: none. */
+  ruleTimesMs?: readonly number[]
+  /** What retention rules remove. Default: null, which means that they do not act. */
+  cutoffs?: Cutoffs | null
 }>
 
 /** What retention needs to know about a block. */

@@ -15,6 +15,7 @@ import { blockGroups, blockRanges, planCompaction } from '../../tsdb/compact/pla
 import { writeWholeBlocks, type WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
 import { BlockConversion } from './block-conversion.ts'
 import type { BlockDeletions } from './block-deletions.ts'
+import { BlockExpiry } from './block-expiry.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { isForeign, overlap } from './block-owners.ts'
 import { hashFilterOf, passes } from './foreign-blocks.ts'
@@ -25,6 +26,7 @@ import type { Shard } from './shard.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
+import type { Manifests } from './repair/manifests.ts'
 import { assert } from '../../../core/base/assert.ts'
 
 const compactionJob = 'compaction'
@@ -41,6 +43,7 @@ export type BlockCompactionDependencies = Readonly<{
   blocks: WorkerBlocks
   deletions: BlockDeletions
   damage: BlockDamage
+  manifests: Manifests
   /** Whether any shard still replays its log. */
   isReplaying: () => boolean
 }>
@@ -49,6 +52,7 @@ export class BlockCompaction {
   readonly #deps: BlockCompactionDependencies
   readonly #room: MergeRoom
   readonly conversion: BlockConversion
+  readonly expiry: BlockExpiry
   options: BlockOptions
   /**
    * Shards whose split a crash would undo. Their blocks must keep the child's series, so that the split can be
@@ -61,7 +65,9 @@ export class BlockCompaction {
   constructor(deps: BlockCompactionDependencies) {
     this.#deps = deps
     this.#room = new MergeRoom({ ...deps, directory: deps.setup.dataDirectory })
-    this.conversion = new BlockConversion({ ...deps, awaitsImport: (block) => this.#awaitsImport(block) })
+    const awaitsImport = (block: BlockReader): boolean => this.#awaitsImport(block)
+    this.conversion = new BlockConversion({ ...deps, awaitsImport })
+    this.expiry = new BlockExpiry({ ...deps, awaitsImport, room: this.#room })
     this.options = deps.setup.blocks
   }
 
@@ -114,7 +120,7 @@ export class BlockCompaction {
     // Late samples therefore wait for the import, or replicas that merge at different moments would differ.
     const mergeable = metas.filter((meta) => !(isOfLateRecords(meta) && damage.expectsImportInto(meta)))
     for (const group of blockGroups(mergeable)) {
-      const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
+      const plan = planCompaction(group, ranges, this.options.mergeOverlapping, this.options.ruleTimesMs)
       if (plan.length > 0) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
     }
     return []

@@ -36,6 +36,7 @@ import type { CopiedFile } from '../../../../protocols/bus/peer-message.ts'
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import { byRank, byStart, cutUntil, importKey, isForeign, isWide, shardOf } from './block-owners.ts'
 import type { BlockMetrics } from './block-metrics.ts'
+import { ExpiredSamples } from './expired-samples.ts'
 import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
 import { foreignBlocksWorker, type WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
@@ -86,6 +87,7 @@ export class WorkerBlocks {
   #parts: readonly BlockPart[] | null = null
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
+  readonly expired = new ExpiredSamples(() => this.#changed())
 
   constructor({
     disk,
@@ -212,6 +214,7 @@ export class WorkerBlocks {
         isRetired: isOfStaleSeries(block.meta),
         select: (matchers, startMs, endMs, hints) => block.selectCompiled(matchers, startMs, endMs, hints),
       }))
+      .flatMap((part) => this.expired.visibleParts(part))
 
     // The only worker of a single server reads all series of all blocks, so it needs no filters
     const { shardsTotal } = this.#setup

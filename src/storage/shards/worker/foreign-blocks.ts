@@ -89,7 +89,8 @@ export class ForeignBlocks {
 const labelBytes = new ByteWriter(1024)
 
 /** `shard` null: the block has series of all shards. */
-export type BlockPart = SeriesPart & Readonly<{ shard: number | null; block: BlockReader }>
+export type BlockPart = Omit<SeriesPart, 'select'> &
+  Readonly<{ shard: number | null; block: BlockReader; select: BlockReader['selectCompiled'] }>
 
 /** The series of some shards: those whose placement hash, modulo `total`, is a number for which `isMeant` is true. */
 export type HashFilter = Readonly<{ total: number; isMeant: (remainder: number) => boolean }>
@@ -114,11 +115,9 @@ export function hashOfLabels(labels: Labels): number {
 }
 
 /** Limits a part to the series that pass a filter. */
-export function filteredPart(
-  { block, minTime, maxTime, isRetired = false }: BlockPart,
-  filter: HashFilter,
-): SeriesPart {
+export function filteredPart(part: BlockPart, filter: HashFilter): SeriesPart {
+  const { block, minTime, maxTime, isRetired = false } = part
   const select: SeriesPart['select'] = (matchers, startMs, endMs, hints) =>
-    block.selectCompiled(matchers, startMs, endMs, hints).filtered((ref) => passes(filter, block.labelsOf(ref)))
+    part.select(matchers, startMs, endMs, hints).filtered((ref) => passes(filter, block.labelsOf(ref)))
   return { minTime, maxTime, isRetired, select }
 }

@@ -7,6 +7,7 @@ import { hintsWithKey } from '../block/key.ts'
 import type { BlockCompaction, BlockMeta } from '../block/meta.ts'
 import type { BlockReader } from '../block/reader.ts'
 import { derivedUlid } from '../block/ulid.ts'
+import type { BlockDescriptionToWrite } from '../block/writer.ts'
 import { mergedSeries } from './merge.ts'
 import { writeReplacement } from './replacement.ts'
 
@@ -20,9 +21,26 @@ export function* convertBlock(
   block: BlockReader,
   segmentBytesMax = segmentBytesDefault,
 ): Steps<BlockMeta | null> {
-  const { meta } = block
+  const { minTime, maxTime } = block.meta
+  const { ulid, description } = successorOf(disk, parent, block.meta, 'dense')
+  return yield* writeReplacement(disk, parent, {
+    ulid,
+    format: 'dense',
+    segmentBytesMax,
+    series: () => mergedSeries([block], minTime, maxTime),
+    describe: () => description,
+  })
+}
+
+/** Names and describes a block that takes the place of another. @param change tells different rewrites apart. */
+export function successorOf(
+  disk: Disk,
+  parent: string,
+  meta: BlockMeta,
+  change: string,
+): Readonly<{ ulid: string; description: BlockDescriptionToWrite }> {
   const { minTime, maxTime, shard } = meta
-  let ulid = derivedUlid(meta.ulid, `dense ${meta.stats.numTombstones}`)
+  let ulid = derivedUlid(meta.ulid, `${change} ${meta.stats.numTombstones}`)
   // Only six letters are new, and the writer would replace a block of the same name
   while (disk.exists(`${parent}/${ulid}`)) ulid = derivedUlid(ulid, '')
 
@@ -35,11 +53,5 @@ export function* convertBlock(
     deletable: false,
     failed: false,
   }
-  return yield* writeReplacement(disk, parent, {
-    ulid,
-    format: 'dense',
-    segmentBytesMax,
-    series: () => mergedSeries([block], minTime, maxTime),
-    describe: () => ({ minTime, maxTime, compaction, shard }),
-  })
+  return { ulid, description: { minTime, maxTime, compaction, shard } }
 }

@@ -10,6 +10,16 @@ export function blockRanges(minRangeMs: number, maxRangeMs: number): number[] {
   return ranges
 }
 
+const cutoffStepMsMax = 31 * 86_400_000
+
+/**
+ * The steps in which the cutoff of a retention rule advances: the longest length of blocks within a tenth of its time.
+ * That is how the general retention sizes blocks too.
+ */
+export function cutoffStepMs(ruleTimeMs: number, minRangeMs: number): number {
+  return blockRanges(minRangeMs, Math.min(ruleTimeMs / 10, cutoffStepMsMax)).at(-1)!
+}
+
 /**
  * Groups the blocks that may be compacted with each other: those of one shard and generation; blocks of other programs
  * are one group. Blocks of different shards have the same times and different series, so they must never be treated as
@@ -31,31 +41,49 @@ export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
  * Blocks with a part of the head (stale or selected series) are compacted only among themselves, so that the new block
  * has the same hint.
  * @param overlapping false: does not compact blocks because they overlap.
+ * @param ruleTimesMs the times of retention rules. Until a rule's cutoff has passed them, blocks are not merged beyond
+ * its step, because a longer block would be rewritten at every step.
  */
 export function planCompaction(
   group: readonly BlockMeta[],
   ranges: readonly number[],
   overlapping = true,
+  ruleTimesMs: readonly number[] = [],
 ): BlockMeta[] {
+  const newestMs = largest(group.map(({ maxTime }) => maxTime))
+  const mayMerge: MergeTest = (range, endMs) =>
+    ruleTimesMs.every((timeMs) => {
+      const stepMs = cutoffStepMs(timeMs, ranges[0]!)
+      return range <= stepMs || endMs + stepMs <= newestMs - timeMs
+    })
+
   const stale = group.filter(isOfStaleSeries)
   const selected = group.filter(
     (meta) => !stale.includes(meta) && meta.compaction.hints.includes(blockHints.selectedSeries),
   )
   const rest = group.filter((meta) => !stale.includes(meta) && !selected.includes(meta))
   for (const part of [rest, stale, selected]) {
-    const plan = planClass(part, ranges, overlapping)
+    const plan = planClass(part, ranges, overlapping, mayMerge)
     if (plan.length > 0) return plan
   }
   return []
 }
 
-function planClass(metas: readonly BlockMeta[], ranges: readonly number[], merges: boolean): BlockMeta[] {
+/** Whether blocks that end at this time may be merged into one of this length. */
+type MergeTest = (range: number, endMs: number) => boolean
+
+function planClass(
+  metas: readonly BlockMeta[],
+  ranges: readonly number[],
+  merges: boolean,
+  mayMerge: MergeTest,
+): BlockMeta[] {
   const sorted = [...metas].sort(byStart)
   const overlapping = merges ? overlappingRuns(sorted).find(isMergeable) : undefined
   if (overlapping !== undefined) return overlapping
   // The newest block waits, because more data for its time may still arrive
   const settled = sorted.slice(0, -1)
-  const leveled = leveledPlan(settled, ranges)
+  const leveled = leveledPlan(settled, ranges, mayMerge)
   if (leveled.length > 0) return leveled
   for (const meta of settled.toReversed()) {
     if (meta.compaction.failed) continue
@@ -91,7 +119,7 @@ export function overlappingRuns(sorted: readonly BlockMeta[]): BlockMeta[][] {
 }
 
 /** Blocks that together fill a longer range, or to whose range no more blocks will be added. */
-function leveledPlan(sorted: readonly BlockMeta[], ranges: readonly number[]): BlockMeta[] {
+function leveledPlan(sorted: readonly BlockMeta[], ranges: readonly number[], mayMerge: MergeTest): BlockMeta[] {
   const newest = sorted.at(-1)
   if (newest === undefined) return []
   for (const range of ranges.slice(1)) {
@@ -99,7 +127,7 @@ function leveledPlan(sorted: readonly BlockMeta[], ranges: readonly number[]): B
       if (!isMergeable(part)) continue
       const start = part[0]!.minTime
       const end = part.at(-1)!.maxTime
-      if (end - start === range || end <= newest.minTime) return part
+      if ((end - start === range || end <= newest.minTime) && mayMerge(range, end)) return part
     }
   }
   return []

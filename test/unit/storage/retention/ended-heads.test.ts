@@ -84,6 +84,7 @@ it('a copy has the samples that a shard has cut after its blocks were listed', a
   const clock = { nowMs: () => 1000 * minute, monotonicMs: () => 0 }
   const conversion = new DenseConversion({ options })
   const maintenance = new Maintenance({
+    rules: { run: async () => {} },
     options,
     disk,
     clock,

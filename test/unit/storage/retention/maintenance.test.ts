@@ -57,6 +57,7 @@ function storage({ hive, shipping = null, copies = '', losses = [], logBytes = 0
     publish: (...given) => seen.published.push(given),
   }
   const maintenance = new Maintenance({
+    rules: { run: async () => {} },
     options: { dataDirectory: '/data', chunkRangeMs: 2 * hour, ...(copies && { wholeBlocksDirectory: copies }) },
     disk,
     clock,

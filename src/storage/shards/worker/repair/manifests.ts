@@ -4,6 +4,7 @@
 import type { Loss } from '../../../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../../../core/base/errors.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
+import type { Cutoffs } from '../../../../core/model/retention-cutoffs.ts'
 import type { Disk } from '../../../../core/ports/disk.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
 import { spanOf } from '../../shared/losses.ts'
@@ -102,6 +103,13 @@ export class Manifests {
   expire(shard: number, untilMs: number): void {
     if (this.#deps.setup.hive !== undefined && untilMs > this.of(shard).expiredMs)
       this.change(shard, { expiredMs: untilMs })
+  }
+
+  /** Returns whether the cutoffs are durable, or need no record. */
+  saveCutoffs(shard: number, cutoffs: Cutoffs): boolean {
+    if (this.#deps.setup.hive === undefined) return true
+    if (JSON.stringify(this.of(shard).cutoffs) !== JSON.stringify(cutoffs)) this.change(shard, { cutoffs })
+    return this.save(shard)
   }
 
   /**

@@ -6,6 +6,7 @@ import { PromhiveError } from '../../../../core/base/errors.ts'
 import { smallest } from '../../../../core/base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../../core/base/steps.ts'
 import type { Labels } from '../../../../core/model/labels.ts'
+import { cutoffFinder, type Cutoffs } from '../../../../core/model/retention-cutoffs.ts'
 import { withinRoom } from '../../../../core/ports/disk-reserve.ts'
 import { linkBlock } from '../../../tsdb/block/directory.ts'
 import {
@@ -24,6 +25,7 @@ import { Tombstones, writeTombstones } from '../../../tsdb/block/tombstones.ts'
 import { derivedUlid, lateBlockUlid } from '../../../tsdb/block/ulid.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
 import { sampleCount } from '../../../tsdb/chunks/decode.ts'
+import { withoutDeleted } from '../../../tsdb/compact/merge-chunks.ts'
 import { mergedSeries } from '../../../tsdb/compact/merge.ts'
 import { writeReplacement } from '../../../tsdb/compact/replacement.ts'
 import { overlaps, spanOf } from '../../shared/losses.ts'
@@ -80,23 +82,26 @@ export function* extractFromForeign(state: WorkerState, key: string, request: Ex
 }
 
 /**
- * The number of samples in a shard's blocks, without duplicates and deleted ones. It does not depend on how they were
- * compacted.
+ * The number of samples in a shard's blocks, without duplicates, deleted and expired ones. It does not depend on how
+ * they were compacted.
  */
-export function countSamples(state: WorkerState, shard: Shard, span: TimeSpan): Steps<number> {
+export function countSamples(state: WorkerState, shard: Shard, span: TimeSpan, cutoffs: Cutoffs = []): Steps<number> {
   const find = (): BlockReader[] => blocksIn(state, shard, span)
-  return withBlocks(state, find, (blocks) => countSteps(blocks, span, seriesOf(state, shard)))
+  return withBlocks(state, find, (blocks) => countSteps(blocks, span, seriesOf(state, shard), cutoffFinder(cutoffs)))
 }
 
 function* countSteps(
   blocks: readonly BlockReader[],
   span: TimeSpan,
   keeps: (labels: Labels) => boolean,
+  cutoffOf: (labels: Labels) => number,
 ): Steps<number> {
   let samples = 0
   let series = 0
-  for (const { chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, keeps)) {
-    for (const { encoding, bytes } of chunks) samples += sampleCount(encoding, bytes)
+  for (const { labels, chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, keeps)) {
+    const expired = [{ minTime: -Infinity, maxTime: cutoffOf(labels) - 1 }]
+    for (const chunk of chunks)
+      for (const { encoding, bytes } of withoutDeleted(chunk, expired)) samples += sampleCount(encoding, bytes)
     if (++series % seriesPerStep === 0) yield
   }
   return samples

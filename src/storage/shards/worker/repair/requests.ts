@@ -34,7 +34,8 @@ export function repairRequests(state: WorkerState): RepairHandlers {
   return {
     scrub: ({ shard }) => scrub.now(shard).then(() => done),
     summary: ({ shard }) => withShard(shard, (found) => summaryOf(state, found)),
-    countSamples: ({ shard, span }) => withShard(shard, (found) => scrub.run(countSamples(state, found, span))),
+    countSamples: ({ shard, span, cutoffs }) =>
+      withShard(shard, (found) => scrub.run(countSamples(state, found, span, cutoffs))),
     importSizes: async (request) => ({ body: await scrub.run(importSizes(state, request)) }),
     addLoss({ shard, span, cause, id = `${span.startMs} ${span.endMs}` }) {
       manifests.addLoss(shard, { ...span, id, cause })
@@ -111,5 +112,6 @@ function summaryOf({ blocks, manifests }: WorkerState, shard: Shard): ReplicaSum
     losses: manifests.losses.filter((loss) => loss.shard === shard.id),
     settled: { startMs: manifests.of(shard.id).expiredMs, endMs: headFromMs(shard) - 1 },
     deletions: shard.deletions,
+    cutoffs: blocks.expired.cutoffs ?? manifests.of(shard.id).cutoffs,
   }
 }

@@ -27,7 +27,7 @@ function haveSameFloats(left: readonly ChunkData[], right: readonly ChunkData[])
   return !b.advance()
 }
 
-function isSameSample(a: SampleColumns, i: number, b: SampleColumns, k: number): boolean {
+export function isSameSample(a: SampleColumns, i: number, b: SampleColumns, k: number): boolean {
   return (
     a.times[i] === b.times[k] &&
     a.bits[2 * i] === b.bits[2 * k] &&

@@ -1,0 +1,22 @@
+// `check retention`: the file of --storage.retention.file. `check service` also knows the general retention and the
+// rules that read the series.
+import { readText } from '../../../config/config-files.ts'
+import { parseRetentionRules } from '../../../config/retention/rules-file.ts'
+import { printProblem, type ConfigProblem } from '../../../core/schema/problem.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
+
+/** @param generalMs the general retention; 0 if it is unknown. */
+export function checkRetention(files: readonly string[], generalMs: number, io: CheckIo): ExitCode {
+  let exitCode: ExitCode = exitCodes.success
+  for (const path of files) {
+    const unread: ConfigProblem[] = []
+    const source = readText(path, io, unread)
+    const parsed = source === null ? null : parseRetentionRules(source, { path, generalMs })
+
+    for (const warning of parsed?.warnings ?? []) io.printError(`WARNING: ${warning}`)
+    for (const problem of parsed?.problems ?? unread) io.printError(`${path} FAILED: ${printProblem(problem)}`)
+    if (parsed?.rules) io.printError(`${path} SUCCESS`)
+    else exitCode = exitCodes.failure
+  }
+  return exitCode
+}

@@ -1,0 +1,43 @@
+// Retention rules at one moment: for each series, the time before which its samples have expired.
+//
+// A cutoff depends only on the rules and the time, and not on how blocks were merged. So all shards and replicas keep
+// the same samples. It advances in steps, which are lengths of blocks, so most blocks pass it as a whole.
+import { largest, smallest } from '../base/extremes.ts'
+import type { Labels } from './labels.ts'
+import type { Matcher } from './matcher.ts'
+import { ruleFinder } from './retention-rules.ts'
+
+/** `fromMs` is the time of the oldest samples that stay; -Infinity if all do. */
+export type Cutoff = Readonly<{ matchers: readonly Matcher[]; fromMs: number }>
+
+/**
+ * One list for each set of rules, and at least one. In a list, the first match counts. A sample has expired only if all
+ * lists say so.
+ */
+export type Cutoffs = readonly (readonly Cutoff[])[]
+
+/** Returns a function that gives the time from which a series keeps its samples. */
+export function cutoffFinder(cutoffs: Cutoffs): (labels: Labels) => number {
+  const lists = cutoffs.map((list) => ({ list, find: ruleFinder(list) }))
+  return (labels) => {
+    let fromMs = Infinity
+    for (const { list, find } of lists) {
+      const index = find(labels)
+      if (index === null) return -Infinity
+      fromMs = Math.min(fromMs, list[index]!.fromMs)
+    }
+    return lists.length === 0 ? -Infinity : fromMs
+  }
+}
+
+/** No sample at or after this time has expired. */
+export function latestCutoffMs(cutoffs: Cutoffs): number {
+  if (cutoffs.length === 0) return -Infinity
+  return smallest(cutoffs.map((list) => largest(list.map(({ fromMs }) => fromMs))))
+}
+
+/** A text that changes only if the cutoffs change within [startMs, endMs). */
+export function cutoffsKey(cutoffs: Cutoffs, startMs: number, endMs: number): string {
+  const within = ({ matchers, fromMs }: Cutoff) => [matchers, Math.min(Math.max(fromMs, startMs), endMs)]
+  return JSON.stringify(cutoffs.map((list) => list.map(within)))
+}

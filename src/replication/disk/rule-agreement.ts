@@ -1,0 +1,51 @@
+// Retention rules act only while all members of a hive have the same ones. Each node states a digest of its rules in the
+// table. So a node that is down counts with the rules that it had, and holds up only a change of them.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { StatedRules } from '../../../protocols/bus/cluster-table.ts'
+import { upgradeForRetentionRules } from '../../../protocols/bus/older-members.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { sha256Hex } from '../../core/base/digests.ts'
+import { rulesKey, type RetentionRules } from '../../core/model/retention-rules.ts'
+import type { RuleAgreement } from '../../storage/retention/rules/rule-retention.ts'
+
+const digestLength = 16
+
+export class TableRuleAgreement implements RuleAgreement {
+  readonly #membership: Membership
+  /** Undefined without rules. */
+  #own: StatedRules | undefined
+
+  constructor(membership: Membership) {
+    this.#membership = membership
+  }
+
+  publish({ rules, delayMs }: RetentionRules, { isInForce }: Readonly<{ isInForce: boolean }>): void {
+    const digest = sha256Hex(`${delayMs} ${rulesKey(rules)}`).slice(0, digestLength)
+    this.#own = rules.length === 0 ? undefined : { digest, isInForce }
+    this.#membership.stateRetentionRules(this.#own)
+  }
+
+  obstacle(): string | null {
+    const { table, number, isPartitioned, fence } = this.#membership
+    if (isPartitioned || fence !== null) return 'this node cannot reach the hive, whose rules may have changed'
+
+    const differing = currentNodes(table)
+      .filter((node) => node.number !== number && node.retentionRules?.digest !== this.#own?.digest)
+      .map(({ name }) => name)
+    if (differing.length === 0) return null
+    return (
+      upgradeForRetentionRules(table) ??
+      `these nodes have other rules, or none: ${differing.join(', ')}. Give all nodes the same file, or drain those that are gone`
+    )
+  }
+
+  isInForce(): boolean {
+    return currentNodes(this.#membership.table).some(
+      ({ retentionRules: stated }) => stated !== undefined && stated.digest === this.#own?.digest && stated.isInForce,
+    )
+  }
+
+  refresh(): Promise<void> {
+    return this.#membership.refresh()
+  }
+}

@@ -1,0 +1,70 @@
+// Knows which blocks of a storage worker have samples that retention rules no longer keep, and hides these samples from
+// queries. Blocks are rewritten one at a time, and some may wait for long. Without the hiding, sums over old times would
+// meanwhile have the series of only some shards.
+import { cutoffFinder, cutoffsKey, latestCutoffMs, type Cutoffs } from '../../../core/model/retention-cutoffs.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { nothingExpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
+import type { BlockPart } from './foreign-blocks.ts'
+
+export class ExpiredSamples {
+  readonly #onChange: () => void
+  /**
+   * Kept only in memory. So a block from a backup, a backfill or a repair needs no special case, and none can claim to
+   * have been filtered.
+   */
+  readonly #findings = new WeakMap<BlockReader, Readonly<{ key: string; part: ExpiredPart }>>()
+  #cutoffs: Cutoffs | null = null
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange
+  }
+
+  /** Null while no rules act. It is the same object for as long as the cutoffs are equal. */
+  get cutoffs(): Cutoffs | null {
+    return this.#cutoffs
+  }
+
+  setCutoffs(cutoffs: Cutoffs | null): void {
+    if (JSON.stringify(cutoffs) === JSON.stringify(this.#cutoffs)) return
+    this.#cutoffs = cutoffs
+    this.#onChange()
+  }
+
+  /** Null if the block has yet to be checked against the present cutoffs. */
+  partOf(block: BlockReader): ExpiredPart | null {
+    if (this.#cutoffs === null || latestCutoffMs(this.#cutoffs) <= block.meta.minTime) return nothingExpired
+    const finding = this.#findings.get(block)
+    return finding?.key === this.#keyOf(block) ? finding.part : null
+  }
+
+  /** Notes what a check against the present cutoffs has found. */
+  note(block: BlockReader, part: ExpiredPart): void {
+    this.#findings.set(block, { key: this.#keyOf(block), part })
+    // Queries of this block need no filter any more
+    if (part.series === 0) this.#onChange()
+  }
+
+  /** Divides a block by cutoff, into parts that have different series and begin at different times. */
+  visibleParts(part: BlockPart): BlockPart[] {
+    const { block, minTime, maxTime } = part
+    if (this.#cutoffs === null || this.partOf(block)?.series === 0) return [part]
+
+    const cutoffOf = cutoffFinder(this.#cutoffs)
+    const starts = new Set([minTime, ...this.#cutoffs.flat().map(({ fromMs }) => Math.max(minTime, fromMs))])
+    return [...starts]
+      .filter((fromMs) => fromMs <= maxTime)
+      .map((fromMs) => ({
+        ...part,
+        minTime: fromMs,
+        select(matchers, startMs, endMs, hints) {
+          const isOfPart = (ref: number): boolean => Math.max(minTime, cutoffOf(block.labelsOf(ref))) === fromMs
+          if (endMs < fromMs) return part.select(matchers, startMs, endMs, hints).filtered(() => false)
+          return part.select(matchers, Math.max(startMs, fromMs), endMs, hints).filtered(isOfPart)
+        },
+      }))
+  }
+
+  #keyOf({ meta }: BlockReader): string {
+    return cutoffsKey(this.#cutoffs ?? [], meta.minTime, meta.maxTime)
+  }
+}
