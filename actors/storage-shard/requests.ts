@@ -146,12 +146,22 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   }
   return {
     // the caller removes duplicates from the responses of several nodes, so these need not be limited to some shards
-    labelNames: (request) => ({ body: limited(names(request), request.limit) }),
-    labelValues: (request, { memory }) => ({ body: limited(values(request, memory), request.limit) }),
-    series: (request, { memory }) => ({ body: packLabels(limited(series(request, memory), request.limit)) }),
+    labelNames(request) {
+      queried.listed(request)
+      return { body: limited(names(request), request.limit) }
+    },
+    labelValues(request, { memory }) {
+      queried.listed(request)
+      return { body: limited(values(request, memory), request.limit) }
+    },
+    series(request, { memory }) {
+      queried.listed(request)
+      return { body: packLabels(limited(series(request, memory), request.limit)) }
+    },
     // Any of the three lists above as finished JSON, for a worker that has all shards
     listed: (request, { memory }) => {
       const { kind, limit } = request
+      queried.listed(request)
       // Throws if a loss overlaps the time range, because the list might be incomplete
       refuseLosses(affecting(state.manifests.losses, [request]))
 

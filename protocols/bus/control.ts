@@ -17,6 +17,7 @@ import type {
   TargetMetadata,
   TargetSelection,
 } from './status.ts'
+import type { MetricUseRow } from './metric-use.ts'
 import type { ReplicaStatus } from '../http/cluster-responses.ts'
 import type { HistoryWork } from '../http/history-responses.ts'
 import type { Labels } from '../../src/core/model/labels.ts'
@@ -99,6 +100,8 @@ export const channels = {
   shardReplicas: channel<null, readonly ReplicaStatus[]>('hive.copies'),
   /** Only members of a hive with a bucket answer. */
   historyWork: channel<null, readonly HistoryWork[]>('history.work'),
+  /** Only members of a hive answer, since release 0.9. */
+  metricUse: channel<null, readonly MetricUseRow[]>('metrics.use'),
 } as const
 
 /**

@@ -59,6 +59,8 @@ export const firstFormats = {
   dataEnds: 7,
   /** Retention rules remove nothing. */
   retentionRules: 7,
+  /** No time counts as observed for unused metrics, because such a node keeps no record of its reads. */
+  metricUse: 7,
 } as const
 export type Capability = keyof typeof firstFormats
 

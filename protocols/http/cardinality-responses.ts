@@ -24,13 +24,49 @@ export type MetricUse = Readonly<{
   /** Names of the rules, and titles of the dashboards, that read the metric. */
   rules: readonly string[]
   dashboards: readonly string[]
-  /** When a query, federation or remote read last selected the metric; null if none has since `queriesSinceMs`. */
+  /** When a query, federation or remote read last selected the metric; null if no such read is known. */
   queriedMs: number | null
   /**
    * Whether the server writes the metric itself, like `up` and the results of rules, so that relabelling cannot drop
    * it.
    */
   isGenerated: boolean
+  /** Whether the list of unused metrics has it. */
+  isUnused: boolean
+  /** For how long all its reads are known. Time in which the server was stopped does not count. */
+  observedMs: number
+  /** Whether an instant query would find it now. */
+  isArriving: boolean
+  /** The endpoints of remote write that do not drop it by its name. */
+  sentTo: readonly string[]
 }>
 
+/** `queriesSinceMs` is the present time less the shortest `observedMs`. */
 export type MetricUseData = Readonly<{ queriesSinceMs: number; metrics: readonly MetricUse[] }>
+
+/** A metric, or a whole histogram or summary. */
+export type UnusedMetric = Readonly<{
+  name: string
+  /** The names of its series, such as `…_bucket`, `…_count` and `…_sum`. */
+  names: readonly string[]
+  /** In a hive, those on this node. The bytes are estimated. */
+  series: number
+  bytes: number
+  /** The observed time in which nobody has read it. */
+  unusedMs: number
+  /** Whether a rule records it, so that relabelling cannot drop it. */
+  isRecorded: boolean
+  /** The endpoints of remote write that do not drop it by its name. */
+  sentTo: readonly string[]
+}>
+
+export type UnusedMetricsData = Readonly<{
+  /** The longest time for which a metric has been observed. */
+  observedMs: number
+  /** No metric is listed before it has been observed for this long. */
+  observedMsMin: number
+  /** The time to offer for a retention rule. Null with a bucket, or if the general retention is as short. */
+  shortRetentionDays: number | null
+  /** The largest first. */
+  metrics: readonly UnusedMetric[]
+}>

@@ -11,6 +11,8 @@ export const manualTopics = {
   backlogDropped: 'remote-write#when-an-endpoint-is-down',
   diskReserve: 'storage#the-disks-reserve',
   diskForecast: 'storage#how-long-will-the-disk-last',
+  retentionRules: 'retention',
+  unusedMetrics: 'unused-metrics',
   denseBlocks: 'dense-blocks',
   discovery: 'configuration#discovery',
   sendingPair: 'topologies#a-pair-that-sends-by-remote-write',

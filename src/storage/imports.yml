@@ -27,6 +27,7 @@ query: [*services, src/alerting/notifier/payload.ts, src/storage/shards]
 remote-write: [*services, src/storage/shards/shared]
 bucket/service: [*services, src/storage/shards/shared, src/storage/shards/main, src/storage/query, src/storage/bucket]
 retention: [*services, src/storage/shards, src/storage/bucket/blocks/remove.ts, src/storage/bucket/coverage.ts]
+metric-use: [*services, src/storage/shards/shared]
 data-directory: [*services, cluster/embedded/log-format.ts, src/storage]
 
 # The tools use a bucket without a server

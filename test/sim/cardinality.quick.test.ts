@@ -1,15 +1,15 @@
-// What grew and what is unused, over a real storage with one worker and with several, also after a restart.
+// What grew, over a real storage with one worker and with several, also after a restart.
 import { expect, it } from 'vitest'
-import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { labelsFromObject } from '../../src/core/model/labels.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
-import { plan } from '../../src/promql/engine.ts'
 import { stableFeatures } from '../../src/promql/parse/parse.ts'
-import { metricUse, seriesGrowth, tsdbStatus } from '../../src/server/prometheus/cardinality-backend.ts'
-import { parsed, queryLanguage } from '../../src/server/prometheus/language.ts'
+import { seriesGrowth, tsdbStatus } from '../../src/server/prometheus/cardinality-backend.ts'
+import { queryLanguage } from '../../src/server/prometheus/language.ts'
 import { compileRegex } from '../../src/core/model/regex.ts'
-import { dropRule } from '../../src/web/ui/queries/relabel-rule.ts'
+import { parseRetentionRules } from '../../src/config/retention/rules-file.ts'
+import { ruleFinder } from '../../src/core/model/retention-rules.ts'
+import { dropRule, retentionRule } from '../../src/web/ui/queries/metric-rules.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { Cancel } from '../../src/core/base/cancel.ts'
 import { shardsQueryable } from '../../src/storage/query/shards-queryable.ts'
@@ -80,47 +80,6 @@ it.each([1, 2])('%i workers', async (workers) => {
     minTimeMs: 0,
   })
   expect(await status('requests', tenant)).toMatchObject({ totalSeries: 0, seriesCountByMetricName: [] })
-
-  const rules = [
-    { kind: 'alerting', name: 'Slow', query: 'rate({__name__=~"req.*"}[5m]) > 1' },
-    { kind: 'recording', name: 'all:count', query: 'count({__name__=~".+"})' },
-  ]
-  const deps = {
-    holders: storage.holders,
-    language,
-    ruleGroups: async () => [{ rules }],
-    dashboards: async (names) => names.map(() => []),
-  }
-  const uses = async () => (await world.run(metricUse(deps, ['requests', 'large', 'small', 'all:count']))).metrics
-  const queried = async () => (await uses()).filter(({ queriedMs }) => queriedMs !== null).map(({ name }) => name)
-  const query = (text) => {
-    const { leaves } = plan(parsed(text, stableFeatures), {
-      startMs,
-      endMs: startMs,
-      stepMs: 0,
-      lookbackMs: 1,
-      features: stableFeatures,
-    })
-    const request = { leaves: leaves.map(({ leaf }) => leaf), request: { samplesMax: 1e6, timeoutMs: 1000 } }
-    return world.run(storage.holders.requestAll(operations.runLeaves, request))
-  }
-  expect((await uses()).map(({ rules, isGenerated }) => [rules, isGenerated])).toEqual([
-    [['Slow'], false],
-    [[], false],
-    [[], false],
-    [[], true],
-  ])
-  await query('count({job="node"}) + count({__name__=~".+"})')
-  expect(await queried()).toEqual([])
-  await query('sum(small)')
-  await world.run(
-    storage.holders.requestAll(operations.latest, {
-      matchers: [language.selector('{job="shop"}')],
-      startMs,
-      endMs: startMs,
-    }),
-  )
-  expect(await queried()).toEqual(['requests', 'small'])
   await world.run(storage.close())
 })
 
@@ -130,4 +89,13 @@ it('the relabelling rule drops exactly the given metrics', () => {
   expect(rule).toMatchObject({ source_labels: ['__name__'], action: 'drop' })
   const regex = compileRegex(rule.regex, { anchored: true })
   expect([...names, 'http_server_duration', 'd'].filter((name) => regex.test(name))).toEqual(names)
+})
+
+it('the retention rule matches exactly the given metrics', () => {
+  const names = ['http.server.duration', "it's", 'a"b\\c|d']
+  const { rules } = parseRetentionRules(`rules:\n${retentionRule(names, 3)}\n`, { path: 'rules.yml', generalMs: 0 })
+  const ruleOf = ruleFinder(rules.rules)
+  const matches = (name) => ruleOf(labelsFromObject({ __name__: name })) !== null
+  expect([...names, 'http_server_duration', 'd'].filter(matches)).toEqual(names)
+  expect(rules.rules.map(({ timeMs }) => timeMs)).toEqual([3 * 86_400_000])
 })

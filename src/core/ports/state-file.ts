@@ -4,7 +4,7 @@ import { crc32c } from '../base/crc32c.ts'
 import { messageOf } from '../base/errors.ts'
 import { isInaccessible } from '../base/file-errors.ts'
 import type { Shape } from '../base/shape.ts'
-import { replaceFile, type Disk } from './disk.ts'
+import { directoryOf, replaceFile, replaceFileAsync, type Disk } from './disk.ts'
 
 /** A new file needs only `shape`. The other fields describe released formats. */
 export type StateFormat<T> = Readonly<{
@@ -16,8 +16,23 @@ export type StateFormat<T> = Readonly<{
 }>
 
 export function writeState<T extends object>(disk: Disk, path: string, format: StateFormat<T>, state: T): void {
+  replaceFile(disk, path, encodeState(format, state))
+}
+
+/** Like `writeState`, without blocking the thread for the syncs. */
+export async function writeStateAsync<T extends object>(
+  disk: Disk,
+  path: string,
+  format: StateFormat<T>,
+  state: T,
+): Promise<void> {
+  await replaceFileAsync(disk, { path, draft: `${path}.tmp` }, (file) => file.write(encodeState(format, state), 0))
+  await disk.syncNames(directoryOf(path))
+}
+
+function encodeState<T extends object>(format: StateFormat<T>, state: T): Uint8Array {
   const { checked = JSON.stringify, checkKey = 'check' } = format
-  replaceFile(disk, path, utf8Bytes(JSON.stringify({ ...state, [checkKey]: crc32c(utf8Bytes(checked(state))) }) + '\n'))
+  return utf8Bytes(JSON.stringify({ ...state, [checkKey]: crc32c(utf8Bytes(checked(state))) }) + '\n')
 }
 
 /** Returns null if the file is missing, and the problem if it is damaged. Throws if it is inaccessible. */

@@ -61,6 +61,7 @@ const hiveChannels = new Map([
   channelEntry(channels.flushGroup),
   channelEntry(channels.shardReplicas),
   channelEntry(channels.historyWork),
+  channelEntry(channels.metricUse),
 ])
 
 function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {

@@ -15,7 +15,8 @@ import { dashboards, type DashboardDependencies } from './dashboards.ts'
 import { consoles } from './pages.ts'
 import { largest } from '../../core/base/extremes.ts'
 import type { CardinalityBackend } from '../../web/api/prometheus/usage/cardinality-routes.ts'
-import { metricUse, seriesGrowth, type MetricUseDependencies } from './cardinality-backend.ts'
+import { seriesGrowth } from './cardinality-backend.ts'
+import type { MetricUseDependencies } from './metric-use-backend.ts'
 import type { BacktestDependencies } from './backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { diagnoseQuery } from './diagnosis-backend.ts'
@@ -41,6 +42,7 @@ export type BackendDependencies = ReadDependencies &
     dashboardMaps: () => DashboardFiles | null
     documents: DashboardDependencies['documents']
     admin: () => ApiBackend['admin']
+    useRecorder: () => MetricUseDependencies['recorder']
   }>
 
 /**
@@ -54,6 +56,7 @@ const discoveryMs = 5_000
 export function apiBackend(deps: BackendDependencies): ApiBackend {
   const { settings } = deps
   const { queries, series } = readBackends(deps)
+  const storage = storageBackend(deps, series)
   const library = dashboards({
     directory: settings.flags['web.dashboards'],
     dataDirectory: settings.dataDirectory,
@@ -121,8 +124,8 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     ui: webApplication(),
     userAssets: userAssets(settings.flags['web.user-assets']),
     dashboards: library,
-    cardinality: cardinalityBackend(deps, library.showing),
-    storage: storageBackend(deps, series),
+    cardinality: cardinalityBackend(deps, { dashboards: library.showing, sizes: (signal) => storage.metrics(signal) }),
+    storage,
     profiles: deps.profiles,
     cluster: deps.cluster,
     alertmanager: deps.alertmanager,
@@ -132,10 +135,23 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
 /** Reports where the number of series grows, and where metrics are used. `counting` reserves the memory for a count. */
 function cardinalityBackend(
   deps: BackendDependencies,
-  dashboards: MetricUseDependencies['dashboards'],
+  { dashboards, sizes }: Pick<MetricUseDependencies, 'dashboards' | 'sizes'>,
 ): CardinalityBackend {
-  const language = queryLanguage(deps.settings.promql)
-  const ruleGroups: MetricUseDependencies['ruleGroups'] = () => deps.request(channels.ruleGroups, null)
+  const reports = onFirstUse(async () => {
+    const { MetricUseReports } = await import('./metric-use-backend.ts')
+    return new MetricUseReports({
+      recorder: deps.useRecorder(),
+      queryable: deps.queries().queryable,
+      clock: deps.clock,
+      lookbackMs: deps.settings.flags['query.lookback-delta'],
+      language: queryLanguage(deps.settings.promql),
+      ruleGroups: () => deps.loaded().groups,
+      endpoints: () => deps.loaded().config.remoteWrite,
+      retentionMs: () => (deps.settings.hasHistory ? null : deps.storage().settings.blocks.retentionMs),
+      dashboards,
+      sizes,
+    })
+  })
   return {
     growth(query, windowMs, signal) {
       const { global, scrapeJobs } = deps.loaded().config
@@ -147,8 +163,8 @@ function cardinalityBackend(
       }
       return counting(deps, signal, (reservation) => seriesGrowth(deps.queries().queryable, query, times, reservation))
     },
-    use: (metrics, signal) =>
-      metricUse({ holders: deps.storage().holders, language, ruleGroups, dashboards }, metrics, signal),
+    use: async (metrics, signal) => (await reports()).use(metrics, signal),
+    unused: async (signal) => (await reports()).unused(signal),
   }
 }
 

@@ -1,16 +1,11 @@
 // Counts the series of all heads by metric and label, for /api/v1/status/tsdb and the cardinality page.
-import { operations, type SeriesHolders } from '../../storage/shards/shared/operations.ts'
-import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { Grown, GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
+import type { Grown, GrowthData } from '../../../protocols/http/cardinality-responses.ts'
 import type { CardinalityQuery } from '../../web/api/prometheus/usage/cardinality-routes.ts'
 import { maxTimeMs, minTimeMs } from '../../web/api/prometheus/parameters.ts'
-import type { QueryLanguage } from '../../web/api/prometheus/query-routes.ts'
 import type { TsdbStatus } from '../../web/api/prometheus/status-routes.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
-import { largest } from '../../core/base/extremes.ts'
 import { metricNameLabel } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
-import { compileMatcher } from '../../core/model/matching.ts'
 import {
   cardinalityOfAll,
   type Cardinality,
@@ -19,7 +14,6 @@ import {
   type HeadCardinality,
 } from '../../storage/tsdb/head/cardinality.ts'
 import { reservationOf } from '../../core/base/query-memory/reservation.ts'
-import { namesMetrics } from '../../storage/shards/worker/queried-metrics.ts'
 import { Read, type Queryable } from '../../storage/query/queryable.ts'
 import { withScope } from '../../storage/query/scoped-queryable.ts'
 
@@ -135,48 +129,4 @@ function counter(
     source.cardinality({ ...request, scope }, new Read(signal))
   // Each round needs the memory only until the next one begins
   return (request) => reservationOf(signal)?.handOver(() => count(request)) ?? count(request)
-}
-
-export type MetricUseDependencies = Readonly<{
-  holders: SeriesHolders
-  language: QueryLanguage
-  ruleGroups: () => Promise<readonly RuleGroupStatus[]>
-  /** For each metric, the titles of the dashboards that show it. */
-  dashboards: (metrics: readonly string[]) => Promise<readonly (readonly string[])[]>
-}>
-
-/** Metrics that the server adds to every scrape, and those of alerts. */
-const generated =
-  /^(up|ALERTS|ALERTS_FOR_STATE|scrape_(duration_seconds|samples_\w+|series_added|timeout_seconds|sample_limit|body_size_bytes))$/
-
-export async function metricUse(
-  deps: MetricUseDependencies,
-  metrics: readonly string[],
-  signal?: Cancellation,
-): Promise<MetricUseData> {
-  const [reads, groups, dashboards] = await Promise.all([
-    deps.holders.requestAll(operations.queriedMetrics, metrics, signal),
-    deps.ruleGroups(),
-    deps.dashboards(metrics),
-  ])
-  const rules = groups.flatMap((group) => group.rules)
-  const recorded = new Set(rules.filter(({ kind }) => kind === 'recording').map(({ name }) => name))
-  const readers = metrics.map(() => new Set<string>())
-  for (const { name, query } of rules) {
-    for (const selector of deps.language.selectorsOf(query).filter(namesMetrics)) {
-      const matchers = selector.filter((matcher) => matcher.name === metricNameLabel).map(compileMatcher)
-      for (const [i, metric] of metrics.entries())
-        if (matchers.every((matcher) => matcher.matches(metric))) readers[i]!.add(name)
-    }
-  }
-  return {
-    queriesSinceMs: largest(reads.map(({ sinceMs }) => sinceMs)),
-    metrics: metrics.map((name, i) => ({
-      name,
-      rules: [...readers[i]!],
-      dashboards: dashboards[i]!,
-      queriedMs: largest(reads.map(({ lastMs }) => lastMs[i]!)) || null,
-      isGenerated: generated.test(name) || recorded.has(name),
-    })),
-  }
 }

@@ -45,6 +45,7 @@ import type { SetupWarnings } from '../../replication/setup/setup-warnings.ts'
 import type { ServerHistory } from '../history.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { storageSettings } from '../storage/node-storage.ts'
+import { collectUseEveryMs, type UseRecorder } from '../../storage/metric-use/use-recorder.ts'
 import type { Storage } from '../storage/storage.ts'
 import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import { withSupportedOrigins } from './receiving/older-sample-origins.ts'
@@ -58,6 +59,7 @@ import {
   connectToHive,
   createAdmin,
   createRoles,
+  createUseRecorder,
   importPrometheusData,
   openHistoryIfConfigured,
 } from './startup/storage-users.ts'
@@ -74,6 +76,7 @@ type Opened = Readonly<{
   roles: Roles
   history: ServerHistory | null
   admin: Admin
+  useRecorder: UseRecorder
   /** Asks all nodes of a hive; null outside a hive. */
   everyone: ReturnType<typeof requestEveryone> | null
 }>
@@ -266,13 +269,14 @@ export class Server {
     )
   }
 
-  #startHousekeeping({ storage, roles }: Opened): void {
+  #startHousekeeping({ storage, roles, useRecorder }: Opened): void {
     const { flags, features } = this.#settings
     if (this.#deps.member !== null) {
       void roles.learnPauses()
       // A node that was partitioned has missed orders to pause targets and rule groups
       this.#tasks.every(learnPausesEveryMs, () => roles.learnPauses())
     }
+    if (!this.#settings.isAgent) this.#tasks.every(collectUseEveryMs, () => useRecorder.maintain())
     if (this.#otlp !== null) this.#tasks.every(refusedRetryMs, async () => this.#otlp?.sweep())
     this.#tasks.every(flags['storage.tsdb.block-reload-interval'], () => this.#maintain(storage))
     if (flags['config.auto-reload'] || features.has('auto-reload-config'))
@@ -310,7 +314,8 @@ export class Server {
     const admin = createAdmin(context, history, this.#deleted)
 
     const everyone = connectToHive(context, { roles, admin, history })
-    return { storage, roles, history, admin, everyone }
+    const useRecorder = createUseRecorder(context, roles, everyone)
+    return { storage, roles, history, admin, everyone, useRecorder }
   }
 
   /**
@@ -344,6 +349,7 @@ export class Server {
     await this.#shared.incidents.close()
     await this.#api?.close()
     this.#otlp?.close()
+    if (!this.#settings.isAgent) await this.#opened?.useRecorder.close()
 
     try {
       // if the start has failed, the storage may still be opening
@@ -508,6 +514,7 @@ export class Server {
       replay: () => opening.replay,
       queries: () => opened(this.#opened).roles.queries,
       admin: () => opened(this.#opened).admin,
+      useRecorder: () => opened(this.#opened).useRecorder,
       cluster: member?.backend(request, () => this.#setupWarnings) ?? null,
       alertmanager: this.#shownAlertmanager(),
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,

@@ -22,6 +22,9 @@ import { channels } from '../../../../protocols/bus/control.ts'
 import { takeOver } from '../../../storage/data-directory/takeover.ts'
 import { randomId } from '../../../core/ports/random.ts'
 import { noteRunWithoutBucket } from '../../../storage/data-directory/origin.ts'
+import { UseRecorder } from '../../../storage/metric-use/use-recorder.ts'
+import { usageOperations } from '../../../storage/shards/shared/usage-operations.ts'
+import { hiveSupports } from '../../../../protocols/bus/older-members.ts'
 import type { ServerDependencies, SharedParts } from './shared-parts.ts'
 
 export type StorageContext = SharedParts & ServerDependencies & Readonly<{ storage: Storage }>
@@ -142,4 +145,25 @@ export function connectToHive(
   })
   roles.requestEveryone = everyone.request
   return everyone
+}
+
+/** Creates the record of which metrics are read, and lets other nodes request it. */
+export function createUseRecorder(
+  { settings, storage, member, outside, clock, logger }: StorageContext,
+  { control }: Roles,
+  everyone: ReturnType<typeof requestEveryone> | null,
+): UseRecorder {
+  const recorder = new UseRecorder({
+    disk: outside.disk,
+    clock,
+    logger: logger.child({ component: 'tsdb' }),
+    dataDirectory: settings.dataDirectory,
+    recentUse: (fromMs) => storage.workers.requestAll(usageOperations.recentUse, { fromMs }),
+    hive: everyone && {
+      allRecord: () => hiveSupports(member?.hive ?? null, 'metricUse'),
+      rows: (onMissing) => everyone.request(channels.metricUse, null, onMissing),
+    },
+  })
+  if (everyone !== null) control.handle(channels.metricUse, () => recorder.rows())
+  return recorder
 }

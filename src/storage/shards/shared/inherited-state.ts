@@ -9,7 +9,8 @@ export type ScrubState = Readonly<{ waitMs: number; verified: readonly string[] 
 
 /** The metrics and selectors that have been read, with the time of the last read; see ../worker/queried-metrics.ts. */
 export type QueriedState = Readonly<{
-  sinceMs: number
+  startMs: number
+  forgottenMs: number
   names: readonly (readonly [string, MetricRead])[]
   selectors: readonly (readonly [string, MetricRead])[]
 }>

@@ -1,4 +1,6 @@
-// The operations by which a node asks its own storage workers what takes the space of its disk.
+// The operations by which a node asks its own storage workers what takes the space of its disk, and which metrics are
+// read.
+import type { Matcher } from '../../../core/model/matcher.ts'
 import type { BlockParts } from '../../tsdb/sampling/block-groups.ts'
 import type { BlockSample, SampleOptions } from '../../tsdb/sampling/block-sample.ts'
 import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
@@ -14,7 +16,20 @@ export type WorkerUsage = Readonly<{
   headFromMs: number
 }>
 
+export type RecentUse = Readonly<{
+  /** The names of all metrics in the head. */
+  present: readonly string[]
+  /** The metrics that were read, each with the wall time of its last read. */
+  names: readonly Readonly<{ name: string; atMs: number }>[]
+  /** The patterns for names that were read. They may also match metrics that have left the head. */
+  patterns: readonly Readonly<{ matchers: readonly Matcher[]; atMs: number }>[]
+  /** Whether there were more reads than the worker can remember. */
+  lostReads: boolean
+}>
+
 export const usageOperations = {
+  /** The reads at or after a wall time. */
+  recentUse: operation<Readonly<{ fromMs: number }>, RecentUse>('recentUse'),
   usage: operation<null, WorkerUsage>('usage'),
   /** Null if the worker does not manage the block, or if it is damaged or gone. */
   sampleBlock: operation<SampleOptions & Readonly<{ ulid: string }>, BlockSample | null>('sampleBlock'),

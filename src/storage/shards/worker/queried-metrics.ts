@@ -1,4 +1,4 @@
-// Remembers which metrics have been read, so that the cardinality page can mark those that nobody uses. It keeps
+// Remembers which metrics have been read, until the main thread collects them (src/storage/metric-use/). It keeps
 // selectors rather than series, which costs a query one entry in a map. In a hive, the queries of all nodes pass
 // through here.
 import { metricNameLabel } from '../../../core/model/labels.ts'
@@ -6,16 +6,15 @@ import type { Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Head } from '../../tsdb/head/head.ts'
+import { labelValues } from '../../tsdb/head/metadata.ts'
 import { selectSeries } from '../../tsdb/head/select.ts'
-import type { QueriedResponse } from '../shared/operations.ts'
+import type { QueriedResponse, SelectRequest } from '../shared/operations.ts'
 import type { MetricRead, QueriedState } from '../shared/inherited-state.ts'
+import type { RecentUse } from '../shared/usage-operations.ts'
 
-/**
- * How many metric names are remembered, how many selectors without a fixed name, and how many characters each may have.
- */
+/** How many metric names are remembered, and how many selectors without a fixed name. */
 const namesMax = 20_000
-const selectorsMax = 200
-const lengthMax = 4_096
+const selectorsMax = 1_000
 /** The characters of all names together. Clients choose the names, which need not be those of existing metrics. */
 const charactersMax = 2_000_000
 const rememberedMs = 7 * 86_400_000
@@ -61,33 +60,69 @@ export class QueriedMetrics {
   readonly #clock: Clock
   readonly #names: RecentReads
   readonly #selectors: RecentReads
-  /** Reads before this time may be unknown. */
-  #sinceMs: number
+  readonly #startMs: number
+  /** The time of the newest read that was forgotten to make room; 0 if none was. */
+  #forgottenMs: number
 
   constructor(clock: Clock, earlier?: QueriedState) {
     this.#clock = clock
-    this.#sinceMs = earlier?.sinceMs ?? clock.nowMs()
+    this.#startMs = earlier?.startMs ?? clock.nowMs()
+    this.#forgottenMs = earlier?.forgottenMs ?? 0
     this.#names = new RecentReads(namesMax, earlier?.names)
     this.#selectors = new RecentReads(selectorsMax, earlier?.selectors)
   }
 
   state(): QueriedState {
-    return { sinceMs: this.#sinceMs, names: [...this.#names.byKey], selectors: [...this.#selectors.byKey] }
+    return {
+      startMs: this.#startMs,
+      forgottenMs: this.#forgottenMs,
+      names: [...this.#names.byKey],
+      selectors: [...this.#selectors.byKey],
+    }
   }
 
   queried(matchers: readonly Matcher[]): void {
     if (namesMetrics(matchers)) this.exported(matchers)
   }
 
+  /** The variables of dashboards need a metric although they read only its labels. */
+  listed({ matchers, isCheck }: Pick<SelectRequest, 'matchers' | 'isCheck'>): void {
+    if (isCheck !== true) for (const selector of matchers) this.queried(selector)
+  }
+
   /** Federation and remote read use all that they select. */
   exported(matchers: readonly Matcher[]): void {
     const metric = matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value
-    if (metric !== undefined) this.#remember(this.#names, metric, [])
-    else this.#remember(this.#selectors, JSON.stringify(matchers), matchers)
+    if (metric !== undefined) return this.#remember(this.#names, metric, [])
+    // A dashboard repeats its pattern for each machine, which must not fill the list
+    const kept = namesMetrics(matchers) ? matchers.filter(({ name }) => name === metricNameLabel) : matchers
+    this.#remember(this.#selectors, JSON.stringify(kept), kept)
   }
 
+  since(fromMs: number, head: Head): RecentUse {
+    const namesIn = (selectors: readonly (readonly Matcher[])[]): string[] =>
+      labelValues(head, metricNameLabel, selectors.map(compileMatchers), -Infinity, Infinity)
+    const isRecent = ({ atMs }: MetricRead): boolean => atMs >= fromMs
+
+    const named = [...this.#names.byKey]
+      .filter(([, read]) => isRecent(read))
+      .map(([name, { atMs }]) => ({ name, atMs }))
+    const selectors = [...this.#selectors.byKey.values()].filter(isRecent)
+    // Only the head knows which metrics a selector such as `{job="api"}` has exported
+    const exported = selectors
+      .filter(({ matchers }) => !namesMetrics(matchers))
+      .flatMap(({ matchers, atMs }) => namesIn([matchers]).map((name) => ({ name, atMs })))
+    return {
+      present: namesIn([]),
+      names: [...named, ...exported],
+      patterns: selectors.filter(({ matchers }) => namesMetrics(matchers)),
+      lostReads: this.#forgottenMs >= fromMs,
+    }
+  }
+
+  /** For nodes of releases before 0.9, which keep no record of their own. */
   lastReads(head: Head, metrics: readonly string[]): QueriedResponse {
-    const sinceMs = Math.max(this.#sinceMs, this.#clock.nowMs() - rememberedMs)
+    const sinceMs = Math.max(this.#startMs, this.#forgottenMs, this.#clock.nowMs() - rememberedMs)
     const selectors = Array.from(this.#selectors.byKey.values(), ({ matchers, atMs }) => ({
       matchers: compileMatchers(matchers),
       atMs,
@@ -106,7 +141,6 @@ export class QueriedMetrics {
   }
 
   #remember(reads: RecentReads, key: string, matchers: readonly Matcher[]): void {
-    if (key.length <= lengthMax)
-      this.#sinceMs = Math.max(this.#sinceMs, reads.add(key, { matchers, atMs: this.#clock.nowMs() }))
+    this.#forgottenMs = Math.max(this.#forgottenMs, reads.add(key, { matchers, atMs: this.#clock.nowMs() }))
   }
 }

@@ -1,4 +1,4 @@
-// The handlers of ../shared/usage-operations.ts. They pause for records and for other requests.
+// The handlers of ../shared/usage-operations.ts. Those that read series pause for records and for other requests.
 import { smallest } from '../../../core/base/extremes.ts'
 import { isAbsent, unlessAbsent } from '../../../core/base/file-errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -25,6 +25,7 @@ export function usageRequests(state: WorkerState): UsageHandlers {
     inSlices(state.queryMemory.limitingBuffers(readBlock(state, ulid, context, measure)), context)
 
   return {
+    recentUse: ({ fromMs }) => ({ body: state.queried.since(fromMs, state.head) }),
     usage: (_, context) => inSlices(usage(state), context),
     sampleBlock: ({ ulid, ...options }, context) => ofBlock(ulid, context, (block) => sampleBlock(block, options)),
     blockGroups: ({ ulid, ...options }, context) =>

@@ -56,6 +56,7 @@ function scopedCardinality(
     cardinality: {
       growth: (query, windowMs, signal) => cardinality.growth({ ...query, scope }, windowMs, signal),
       use: closed,
+      unused: closed,
     },
   }
 }

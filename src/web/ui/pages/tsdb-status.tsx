@@ -16,7 +16,8 @@ import { Long } from '../design/labels.tsx'
 import { clockText, countText, roughly } from '../text.ts'
 import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
 import { DiskUsage } from './storage/disk-usage.tsx'
-import { DropRule, isUnused, MetricUses, UseMark } from './explore/metric-use.tsx'
+import { UnusedMetrics } from './storage/unused-metrics.tsx'
+import { MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
 import { SeriesLimits, TenantLimits } from '../parts/limits.tsx'
 import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
@@ -112,7 +113,6 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const showsLabels = label === ''
   const ownLabels = <T extends Readonly<{ name: string }>>(rows: readonly T[]): T[] =>
     rows.filter(({ name }) => (name !== '__name__' || metric === '') && (name !== 'job' || job === ''))
-  const unused = use?.metrics.filter(isUnused).map(({ name }) => name) ?? []
   return (
     <>
       {isTop && <h2>Series</h2>}
@@ -176,17 +176,7 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
         )}
       </div>
       {metric !== '' && use !== undefined && <MetricUses data={use} job={job} />}
-      {metric === '' && unused.length > 0 && (
-        <section>
-          <h2>Unused metrics</h2>
-          <p>
-            No rule and no dashboard of this server uses the metrics that are marked above, and no query has since{' '}
-            {clockText(use!.queriesSinceMs)}. Receivers of remote write and dashboards that are rarely opened elsewhere
-            may still need them.
-          </p>
-          <DropRule metrics={unused} job={job} />
-        </section>
-      )}
+      {isTop && !isTenant && <UnusedMetrics />}
     </>
   )
 }

@@ -105,6 +105,17 @@ export const cardinality: ApiTopic = {
       parameters: [required('metric', 'The name of a metric; at most 200.', listOf(text))],
       response: data(typeNamed('MetricUseData')),
     },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/cardinality/unused',
+      right: 'read',
+      summary: 'List unused metrics',
+      description:
+        'Lists the metrics that nobody has read for a week of observation or longer, with their bytes. A histogram or ' +
+        'summary is one metric. Metrics about the health of targets and of the server are left out.',
+      parameters: [],
+      response: data(typeNamed('UnusedMetricsData')),
+    },
   ],
 }
 

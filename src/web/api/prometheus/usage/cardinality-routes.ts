@@ -1,5 +1,9 @@
 // /api/promhive/cardinality/*: finds the cause of a growing number of series, and the metrics that nobody would miss.
-import type { GrowthData, MetricUseData } from '../../../../../protocols/http/cardinality-responses.ts'
+import type {
+  GrowthData,
+  MetricUseData,
+  UnusedMetricsData,
+} from '../../../../../protocols/http/cardinality-responses.ts'
 import type { Cancellation } from '../../../../core/base/cancel.ts'
 import type { Matcher } from '../../../../core/model/matcher.ts'
 import { success } from '../../edge/envelope.ts'
@@ -19,10 +23,13 @@ export type CardinalityQuery = Scoped &
     focusLabel: string
   }>
 
+export type WithWarnings<T> = Readonly<{ data: T; warnings: readonly string[] }>
+
 export interface CardinalityBackend {
   /** Counts the series that were created within the last `windowMs`. */
   growth(query: CardinalityQuery, windowMs: number, signal: Cancellation): Promise<GrowthData>
-  use(metrics: readonly string[], signal: Cancellation): Promise<MetricUseData>
+  use(metrics: readonly string[], signal: Cancellation): Promise<WithWarnings<MetricUseData>>
+  unused(signal: Cancellation): Promise<WithWarnings<UnusedMetricsData>>
 }
 
 const limitMax = 10_000
@@ -62,7 +69,16 @@ export function cardinalityRoutes({
       async handler({ form, cancellation }) {
         const metrics = [...new Set(form.all('metric'))]
         if (metrics.length > metricsMax) throw badRequest(`at most ${metricsMax} metrics can be checked at a time`)
-        return success(await backend.cardinality.use(metrics, cancellation))
+        const { data, warnings } = await backend.cardinality.use(metrics, cancellation)
+        return success(data, warnings)
+      },
+    },
+    {
+      ...own,
+      path: '/api/promhive/cardinality/unused',
+      async handler({ cancellation }) {
+        const { data, warnings } = await backend.cardinality.unused(cancellation)
+        return success(data, warnings)
       },
     },
   ]

@@ -2,17 +2,15 @@
 import type { MetricUse, MetricUseData } from '../../../../../protocols/http/cardinality-responses.ts'
 import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Long } from '../../design/labels.tsx'
+import { Notice } from '../../design/notice.tsx'
 import { State } from '../../design/state.tsx'
 import { CopyButton } from '../../parts/copy-button.tsx'
-import { dropRule } from '../../queries/relabel-rule.ts'
+import { dropRule } from '../../queries/metric-rules.ts'
 import { useApi } from '../../server/load.ts'
-import { agoText, clockText } from '../../text.ts'
-
-export const isUnused = ({ rules, dashboards, queriedMs, isGenerated }: MetricUse): boolean =>
-  rules.length + dashboards.length === 0 && queriedMs === null && !isGenerated
+import { agoText, roughly } from '../../text.ts'
 
 export const UseMark = ({ use }: { use: MetricUse | undefined }) =>
-  use !== undefined && isUnused(use) ? (
+  use?.isUnused === true ? (
     <State of="off" isBadge>
       unused
     </State>
@@ -21,7 +19,8 @@ export const UseMark = ({ use }: { use: MetricUse | undefined }) =>
 export function MetricUses({ data, job }: { data: MetricUseData; job: string }) {
   const [use] = data.metrics
   if (use === undefined) return null
-  const { name, rules, dashboards, queriedMs, isGenerated } = use
+  const { rules, dashboards, queriedMs, observedMs, sentTo } = use
+  const noQuery = observedMs < 60_000 ? 'none yet' : `none in ${roughly(observedMs)} of observation`
   return (
     <section>
       <h2>Who uses it</h2>
@@ -32,17 +31,38 @@ export function MetricUses({ data, job }: { data: MetricUseData; job: string }) 
         <li>
           Dashboards of this server: <Long text={dashboards.join(', ') || 'none'} />
         </li>
-        <li>Last query: {queriedMs === null ? `none since ${clockText(data.queriesSinceMs)}` : agoText(queriedMs)}</li>
+        <li>Last query: {queriedMs === null ? noQuery : agoText(queriedMs)}</li>
+        {sentTo.length > 0 && (
+          <li>
+            Remote write: <Long text={sentTo.join(', ')} />
+          </li>
+        )}
       </ul>
       <h2>How to drop it</h2>
-      {isGenerated ? (
-        <p>The server writes this metric itself, so relabelling cannot drop it.</p>
-      ) : (
-        <DropRule metrics={[name]} job={job} />
-      )}
+      <Dropping use={use} job={job} />
     </section>
   )
 }
+
+function Dropping({ use: { name, isGenerated, isArriving, sentTo }, job }: Readonly<{ use: MetricUse; job: string }>) {
+  if (isGenerated) return <p>The server writes this metric itself, so relabelling cannot drop it.</p>
+  if (!isArriving)
+    return <p>No samples of this metric arrive any more. Its series leave the memory within three hours.</p>
+  return (
+    <>
+      <SentOn endpoints={sentTo} />
+      <DropRule metrics={[name]} job={job} />
+    </>
+  )
+}
+
+export const SentOn = ({ endpoints }: { endpoints: readonly string[] }) =>
+  endpoints.length === 0 ? null : (
+    <Notice>
+      Remote write sends these samples on to <Long text={endpoints.join(', ')} />, unless it filters them by other
+      labels. If you drop them here, they are missing there too.
+    </Notice>
+  )
 
 /** @param job a value of the label `job`, which need not be the name of a scrape job; '' for all series. */
 export function DropRule({ metrics, job }: { metrics: readonly string[]; job: string }) {

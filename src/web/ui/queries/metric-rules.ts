@@ -1,3 +1,4 @@
+// The rules that a user can copy to store less of some metrics.
 const escaped = (text: string): string => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')
 
 /**
@@ -14,4 +15,10 @@ export function dropRule(metrics: readonly string[], job = ''): string {
     `    regex: ${JSON.stringify(regex)}`,
     '    action: drop',
   ].join('\n')
+}
+
+/** An item for the list of retention rules that keeps these metrics for some days. */
+export function retentionRule(metrics: readonly string[], days: number): string {
+  const selector = `{__name__=~${JSON.stringify(metrics.map(escaped).join('|'))}}`
+  return [`  - match: '${selector.replaceAll("'", "''")}'`, `    time: ${days}d`].join('\n')
 }

@@ -1,0 +1,17 @@
+// What a node knows about the use of metrics. Nodes exchange these rows, and each stores them in a file.
+
+/**
+ * The durations count only time in which the server ran and recorded all reads. So neither a downtime nor a step of the
+ * clock makes a metric look unused.
+ */
+export type MetricUseRow = Readonly<{
+  name: string
+  /** How long the metric has been observed. */
+  observedMs: number
+  /** The observed time since a flood of selectors made a worker forget some reads; null if that has not happened. */
+  sinceLossMs: number | null
+  /** How long it has been missing from the heads; 0 while they have it. */
+  absentMs: number
+  /** The last read: its wall time, and the observed time since then. Null if there has been none. */
+  lastUse: Readonly<{ atMs: number; idleMs: number }> | null
+}>

@@ -1,0 +1,174 @@
+// Says who uses a metric, and which metrics nobody does. Users delete data on this advice, so in doubt a metric counts
+// as used.
+import type { MetricUseRow } from '../../../protocols/bus/metric-use.ts'
+import type { MetricUseData, UnusedMetric, UnusedMetricsData } from '../../../protocols/http/cardinality-responses.ts'
+import type { RuleGroup } from '../../alerting/rules/options.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import type { Cancellation } from '../../core/base/cancel.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
+import { compareText, metricNameLabel } from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
+import { compileMatchers } from '../../core/model/matching.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { forwarding } from '../../storage/metric-use/forwarding.ts'
+import { familiesOf, isAboutHealth, isGenerated } from '../../storage/metric-use/metric-kinds.ts'
+import type { UseRecorder } from '../../storage/metric-use/use-recorder.ts'
+import { isUnread, knownMs, observedMsMin } from '../../storage/metric-use/use-table.ts'
+import { Read, type Queryable } from '../../storage/query/queryable.ts'
+import { namesMetrics } from '../../storage/shards/worker/queried-metrics.ts'
+import type { QueryLanguage } from '../../web/api/prometheus/query-routes.ts'
+import type { WithWarnings } from '../../web/api/prometheus/usage/cardinality-routes.ts'
+
+export type MetricUseDependencies = Readonly<{
+  recorder: Pick<UseRecorder, 'current'>
+  queryable: Pick<Queryable, 'latest'>
+  clock: Clock
+  lookbackMs: number
+  language: QueryLanguage
+  /** All that are configured, also those that are paused or run on another node. */
+  ruleGroups: () => readonly Pick<RuleGroup, 'rules'>[]
+  endpoints: () => readonly RemoteWriteOptions[]
+  /** For each metric, the titles of the dashboards that show it. */
+  dashboards: (metrics: readonly string[]) => Promise<readonly (readonly string[])[]>
+  /** The general retention time, where 0 means no limit. Null if the server cannot have retention rules. */
+  retentionMs: () => number | null
+  /** What this node stores of each metric. */
+  sizes: (signal: Cancellation) => Promise<ReadonlyMap<string | number, Readonly<{ series: number; bytes: number }>>>
+}>
+
+/** A metric, or a whole histogram or summary. */
+type Family = Readonly<{ name: string; rows: readonly MetricUseRow[] }>
+
+const dayMs = 86_400_000
+
+export class MetricUseReports {
+  readonly #deps: MetricUseDependencies
+
+  constructor(deps: MetricUseDependencies) {
+    this.#deps = deps
+  }
+
+  async use(metrics: readonly string[], signal: Cancellation): Promise<WithWarnings<MetricUseData>> {
+    const { recorder, clock, dashboards, endpoints } = this.#deps
+    const { table, warnings } = await recorder.current()
+    const unused = new Set((await this.#unusedOf(table.rows())).flatMap(namesOf))
+    const titles = await dashboards(metrics)
+    const arriving = await Promise.all(metrics.map((name) => this.#isArriving(name, signal)))
+    const rulesReading = this.#ruleReaders()
+    const recorded = this.#recordedNames()
+    const sentTo = forwarding(endpoints())
+
+    const uses = metrics.map((name, i) => {
+      const row = table.get(name)
+      return {
+        name,
+        rules: rulesReading(name),
+        dashboards: titles[i]!,
+        queriedMs: row?.lastUse?.atMs ?? null,
+        isGenerated: isGenerated(name) || recorded.has(name),
+        isUnused: unused.has(name),
+        observedMs: row === undefined ? 0 : knownMs(row),
+        isArriving: arriving[i]!,
+        sentTo: sentTo(name),
+      }
+    })
+    const observedMs = uses.length === 0 ? 0 : smallest(uses.map((use) => use.observedMs))
+    return { data: { queriesSinceMs: clock.nowMs() - observedMs, metrics: uses }, warnings }
+  }
+
+  async unused(signal: Cancellation): Promise<WithWarnings<UnusedMetricsData>> {
+    const { table, warnings } = await this.#deps.recorder.current()
+    const rows = table.rows()
+    const families = await this.#unusedOf(rows)
+    const sizes = families.length === 0 ? null : await this.#deps.sizes(signal)
+    const recorded = this.#recordedNames()
+    const sentTo = forwarding(this.#deps.endpoints())
+
+    const metrics: UnusedMetric[] = []
+    for (const family of families) {
+      const names = namesOf(family).sort(compareText)
+      const total = (field: 'series' | 'bytes'): number =>
+        names.reduce((sum, name) => sum + (sizes?.get(name)?.[field] ?? 0), 0)
+      // There is nothing to save. A metric that still arrives may be on other nodes only
+      if (total('bytes') === 0 && family.rows.every(({ absentMs }) => absentMs > dayMs)) continue
+      metrics.push({
+        name: family.name,
+        names,
+        series: total('series'),
+        bytes: total('bytes'),
+        unusedMs: smallest(family.rows.map((row) => Math.min(knownMs(row), row.lastUse?.idleMs ?? Infinity))),
+        isRecorded: names.some((name) => recorded.has(name)),
+        sentTo: [...new Set(names.flatMap(sentTo))],
+      })
+    }
+    metrics.sort((a, b) => b.bytes - a.bytes || compareText(a.name, b.name))
+    const observedMs = Math.max(0, largest(rows.map(knownMs)))
+    const shortRetentionDays = shortDaysWithin(this.#deps.retentionMs())
+    return { data: { observedMs, observedMsMin, shortRetentionDays, metrics }, warnings }
+  }
+
+  /** The families of which no query, rule or dashboard reads any part. */
+  async #unusedOf(rows: readonly MetricUseRow[]): Promise<Family[]> {
+    const rulesReading = this.#ruleReaders()
+    const isCandidate = (row: MetricUseRow): boolean =>
+      isUnread(row) && !isAboutHealth(row.name) && rulesReading(row.name).length === 0
+    const candidates = Array.from(familiesOf(rows), ([name, members]) => ({ name, rows: members })).filter((family) =>
+      family.rows.every(isCandidate),
+    )
+
+    const names = candidates.flatMap(namesOf)
+    const titles = await this.#deps.dashboards(names)
+    const shown = new Set(names.filter((_, i) => titles[i]!.length > 0))
+    return candidates.filter((family) => !family.rows.some(({ name }) => shown.has(name)))
+  }
+
+  #rules(): RuleGroup['rules'] {
+    return this.#deps.ruleGroups().flatMap(({ rules }) => rules)
+  }
+
+  #recordedNames(): Set<string> {
+    return new Set(this.#rules().flatMap(({ kind, name }) => (kind === 'record' ? [name] : [])))
+  }
+
+  /** Returns a function that lists the names of the rules that read a metric. */
+  #ruleReaders(): (metric: string) => string[] {
+    const selectors = this.#rules().flatMap(({ name: rule, expr }) =>
+      this.#deps.language
+        .selectorsOf(expr)
+        .filter(namesMetrics)
+        .map((selector) => {
+          const ofName = selector.filter(({ name }) => name === metricNameLabel)
+          return { rule, metric: ofName.find(({ kind }) => kind === '=')?.value, matchers: compileMatchers(ofName) }
+        }),
+    )
+    // There can be thousands of both rules and metrics, but few patterns
+    const byMetric = Map.groupBy(selectors, ({ metric }) => metric)
+    return (metric) => {
+      const reading = [...(byMetric.get(metric) ?? []), ...(byMetric.get(undefined) ?? [])].filter(({ matchers }) =>
+        matchers.every((matcher) => matcher.matches(metric)),
+      )
+      return [...new Set(reading.map(({ rule }) => rule))]
+    }
+  }
+
+  async #isArriving(metric: string, signal: Cancellation): Promise<boolean> {
+    const { queryable, clock, lookbackMs } = this.#deps
+    const endMs = clock.nowMs()
+    const matchers = [[equals(metricNameLabel, metric)]]
+    const read = new Read(signal)
+    const found = await queryable.latest(
+      { matchers, startMs: endMs - lookbackMs, endMs, limit: 1, isCheck: true },
+      read,
+    )
+    // It may be in a shard that cannot be read
+    return found.some(({ labels }) => labels.length > 0) || read.lacks.length > 0
+  }
+}
+
+const namesOf = ({ rows }: Family): string[] => rows.map(({ name }) => name)
+
+/** Three days let a user look on Monday at what happened on Friday. */
+function shortDaysWithin(retentionMs: number | null): number | null {
+  if (retentionMs === null) return null
+  return [3, 1].find((days) => retentionMs === 0 || days * dayMs < retentionMs) ?? null
+}

@@ -1,0 +1,33 @@
+// Says where remote write sends a metric, from its name alone.
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import { labelsFromObject, metricNameLabel } from '../../core/model/labels.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
+import { compileRelabel } from '../../ingest/relabel/relabel.ts'
+import type { RelabelRule } from '../../ingest/relabel/rule.ts'
+
+type Endpoint = Pick<RemoteWriteOptions, 'name' | 'url' | 'writeRelabelRules'>
+
+/** Returns a function that lists the endpoints that may get series of a metric: all that do not drop it by its name. */
+export function forwarding(endpoints: readonly Endpoint[]): (metric: string) => string[] {
+  const filters = endpoints.map(({ name, url, writeRelabelRules }) => ({
+    title: name || redactUrl(url),
+    filter: compileRelabel(filtersByName(writeRelabelRules)),
+  }))
+  return (metric) => {
+    const labels = labelsFromObject({ [metricNameLabel]: metric })
+    return filters.filter(({ filter }) => filter.apply(labels) !== null).map(({ title }) => title)
+  }
+}
+
+/** The rules that keep or drop series by their original name only. */
+function filtersByName(rules: readonly RelabelRule[]): RelabelRule[] {
+  const renaming = rules.findIndex(mayRename)
+  return rules
+    .slice(0, renaming === -1 ? rules.length : renaming)
+    .filter(({ action }) => action === 'keep' || action === 'drop')
+    .filter(({ sourceLabels }) => sourceLabels.every((label) => label === metricNameLabel))
+}
+
+function mayRename({ action, targetLabel }: RelabelRule): boolean {
+  return action === 'labelmap' || targetLabel === metricNameLabel || targetLabel.includes('$')
+}

@@ -1,0 +1,40 @@
+// What the name of a metric says about it. Names decide rather than metadata, because remote write often sends none.
+
+const partSuffix = /_(bucket|count|sum|created|gcount|gsum)$/
+
+/**
+ * Groups the metrics that belong to one histogram or summary, by its name. Every other metric is a group of its own.
+ * A lone `…_count` or `…_sum` is an ordinary gauge.
+ */
+export function familiesOf<T extends Readonly<{ name: string }>>(metrics: readonly T[]): Map<string, T[]> {
+  const names = new Set(metrics.map(({ name }) => name))
+  const has = (base: string, suffix: string): boolean => names.has(`${base}_${suffix}`)
+  return Map.groupBy(metrics, ({ name }) => {
+    const base = name.replace(partSuffix, '')
+    return has(base, 'bucket') || (has(base, 'count') && has(base, 'sum')) ? base : name
+  })
+}
+
+const generated =
+  /^(up|ALERTS|ALERTS_FOR_STATE|scrape_(duration_seconds|samples_\w+|series_added|timeout_seconds|sample_limit|body_size_bytes))$/
+
+/** Whether the server adds the metric to every scrape, or writes it for alerts. */
+export const isGenerated = (name: string): boolean => generated.test(name)
+
+const healthPatterns = [
+  // Promhive, and the programs that it replaces
+  /^(promhive|prometheus|alertmanager|pushgateway|net_conntrack|nodejs_eventloop)_/,
+  /^push_(failure_)?time_seconds$/,
+  // Any target: its process, and whether its collectors work
+  /^(process|promhttp)_/,
+  /_(up|healthy|health)$/,
+  /(^|_)scrape_(\w+_)?(success|errors?|failures?)(_total)?$/,
+  /_(collector|reload)_success(ful)?$/,
+  /^probe_(success|duration_seconds)$/,
+  /^target_info$/,
+]
+
+/** Whether the metric shows that monitoring works. Nobody reads such a metric until the night in which it does not. */
+export function isAboutHealth(name: string): boolean {
+  return isGenerated(name) || healthPatterns.some((pattern) => pattern.test(name))
+}

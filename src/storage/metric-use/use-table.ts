@@ -1,0 +1,104 @@
+// The last use of each metric, and how long it has been observed. Tables of several nodes can be merged in any order,
+// and any number of times.
+import type { MetricUseRow } from '../../../protocols/bus/metric-use.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { compileMatchers } from '../../core/model/matching.ts'
+import type { RecentUse } from '../shards/shared/usage-operations.ts'
+
+const dayMs = 86_400_000
+/** A metric that nobody has read counts as unused after this time. */
+export const observedMsMin = 7 * dayMs
+/** One that has been read counts as used for this long, which covers a quarterly report. */
+export const idleMsMin = 100 * dayMs
+
+/** Senders choose the names. Metrics beyond these limits are not observed, and so never count as unused. */
+const rowsMax = 50_000
+const nameLengthMax = 256
+
+/** The time for which all reads of the metric are known. */
+export const knownMs = ({ observedMs, sinceLossMs }: MetricUseRow): number =>
+  Math.min(observedMs, sinceLossMs ?? Infinity)
+
+export function isUnread(row: MetricUseRow): boolean {
+  return knownMs(row) >= observedMsMin && (row.lastUse === null || row.lastUse.idleMs >= idleMsMin)
+}
+
+type Row = { -readonly [Key in keyof MetricUseRow]: MetricUseRow[Key] }
+
+export class UseTable {
+  readonly #rows = new Map<string, Row>()
+
+  get(name: string): MetricUseRow | undefined {
+    return this.#rows.get(name)
+  }
+
+  rows(): MetricUseRow[] {
+    return Array.from(this.#rows.values(), (row) => ({ ...row }))
+  }
+
+  /** Counts time in which all reads were recorded, and forgets the metrics that ended long ago. */
+  advance(ms: number): void {
+    for (const row of this.#rows.values()) {
+      row.observedMs += ms
+      row.absentMs += ms
+      if (row.sinceLossMs !== null) row.sinceLossMs += ms
+      if (row.lastUse !== null) row.lastUse = { atMs: row.lastUse.atMs, idleMs: row.lastUse.idleMs + ms }
+      if (row.absentMs > idleMsMin) this.#rows.delete(row.name)
+    }
+  }
+
+  /**
+   * Adds what a storage worker reports. Returns whether the report must be stored soon, because without it a metric in
+   * use would count as unused.
+   */
+  *record({ present, names, patterns, lostReads }: RecentUse): Steps<boolean> {
+    for (const name of present) {
+      const row = this.#rowOf(name)
+      if (row !== undefined) row.absentMs = 0
+    }
+
+    let isUrgent = lostReads
+    const use = (row: Row, atMs: number): void => {
+      isUrgent ||= row.lastUse === null || row.lastUse.idleMs >= dayMs
+      row.lastUse = { atMs: row.lastUse?.idleMs === 0 ? Math.max(atMs, row.lastUse.atMs) : atMs, idleMs: 0 }
+    }
+    for (const { name, atMs } of names) {
+      const row = this.#rows.get(name)
+      if (row !== undefined) use(row, atMs)
+    }
+    for (const { matchers, atMs } of patterns) {
+      const ofName = compileMatchers(matchers)
+      for (const row of this.#rows.values()) if (ofName.every((matcher) => matcher.matches(row.name))) use(row, atMs)
+      yield
+    }
+
+    // Any metric may have been read, so the observation starts over
+    if (lostReads) for (const row of this.#rows.values()) row.sinceLossMs = 0
+    return isUrgent
+  }
+
+  /** Adds the rows of a file, or of another node. */
+  merge(rows: readonly MetricUseRow[]): void {
+    for (const other of rows) {
+      const isNew = !this.#rows.has(other.name)
+      const row = this.#rowOf(other.name)
+      if (row === undefined) continue
+
+      row.observedMs = Math.max(row.observedMs, other.observedMs)
+      row.absentMs = isNew ? other.absentMs : Math.min(row.absentMs, other.absentMs)
+      if (other.sinceLossMs !== null) row.sinceLossMs = Math.min(row.sinceLossMs ?? Infinity, other.sinceLossMs)
+      if (other.lastUse === null) continue
+      row.lastUse = {
+        atMs: Math.max(row.lastUse?.atMs ?? -Infinity, other.lastUse.atMs),
+        idleMs: Math.min(row.lastUse?.idleMs ?? Infinity, other.lastUse.idleMs),
+      }
+    }
+  }
+
+  /** Adds the row if there is room. */
+  #rowOf(name: string): Row | undefined {
+    if (!this.#rows.has(name) && this.#rows.size < rowsMax && name.length <= nameLengthMax)
+      this.#rows.set(name, { name, observedMs: 0, sinceLossMs: null, absentMs: 0, lastUse: null })
+    return this.#rows.get(name)
+  }
+}
