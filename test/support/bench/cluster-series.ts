@@ -57,7 +57,16 @@ function describePod(seed, app, { generation, from, to }) {
   }
   const ip = `10.${seed >> 14}.${(seed >> 7) & 127}.${seed & 127}`
   return {
-    ...{ app, generation, from, to, workload, replicaSet, machine, node, ip, common },
+    app,
+    generation,
+    from,
+    to,
+    workload,
+    replicaSet,
+    machine,
+    node,
+    ip,
+    common,
     cgroup: `/kubepods/burstable/pod${uid}`,
     kubelet: {
       ...common,
