@@ -11,7 +11,7 @@ export const manualTopics = {
   backlogDropped: 'remote-write#when-an-endpoint-is-down',
   diskReserve: 'storage#the-disks-reserve',
   diskForecast: 'storage#how-long-will-the-disk-last',
-  retentionRules: 'retention',
+  retentionRules: 'storage',
   unusedMetrics: 'unused-metrics',
   denseBlocks: 'dense-blocks',
   discovery: 'configuration#discovery',

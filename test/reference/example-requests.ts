@@ -69,6 +69,7 @@ async function queries(ask: Ask): Promise<void> {
   await ask('POST /api/promhive/queries/stop', { id: '999999' }, { status: 404 })
   await ask('GET /api/promhive/cardinality/growth', { focusLabel: 'job' })
   await ask('GET /api/promhive/cardinality/use', { metric: 'shop_queue_length' })
+  await ask('GET /api/promhive/cardinality/unused')
   await ask('GET /api/promhive/storage')
   await ask('GET /api/promhive/storage/contents')
 
