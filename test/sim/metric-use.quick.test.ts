@@ -1,4 +1,5 @@
-// The advice on unused metrics, over a real storage. The recorder has a monotonic clock of its own, which the tests advance.
+// The advice on unused metrics, over a real storage. The recorder has a monotonic clock of its own, which the tests
+// advance.
 import { describe, expect, it } from 'vitest'
 import { Cancel } from '../../src/core/base/cancel.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
