@@ -51,6 +51,7 @@ import type {
   SeriesWithExemplars,
 } from '../../src/storage/shards/shared/operations.ts'
 import type { LastSamples } from '../../src/alerting/rules/querying.ts'
+import { StepCache } from '../../src/storage/query/reuse/step-cache.ts'
 import { queryRequests, type QueryOperation } from '../../src/storage/query/worker-query.ts'
 import type { MemoryAccount } from '../../src/core/base/query-memory/account.ts'
 import { copiedBytes } from '../../src/core/base/query-memory/estimate.ts'
@@ -73,10 +74,11 @@ export function workerRequests(
   state: WorkerState,
 ): Handlers & RepairHandlers & UsageHandlers & Readonly<{ handOver: HandOverHandler }> {
   const handOver: HandOverHandler = ({ isTrial }) => ({ body: saveForOthers(state, isTrial) })
+  const keptSteps = new StepCache(state.ports.clock, state.setup)
   return {
-    ...queryRequests(state),
+    ...queryRequests(state, keptSteps),
     ...seriesRequests(state),
-    ...adminRequests(state),
+    ...adminRequests(state, keptSteps),
     ...repairRequests(state),
     ...usageRequests(state),
     handOver,
@@ -302,7 +304,7 @@ type AdminOperation = Exclude<keyof Operations, SeriesOperation | QueryOperation
 const isSelected = (mask: Uint8Array | null, shard: number): boolean => mask === null || mask[shard] === 1
 
 /** The handlers for statistics, upkeep, backups and replication. */
-function adminRequests(state: WorkerState): Handlers<AdminOperation> {
+function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<AdminOperation> {
   const { head, blocks, cuts, compaction, deletions, shards } = state
   const done = { body: null }
   const count: Handlers['cardinality'] = (request, context) => {
@@ -407,6 +409,8 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       state.head.trim()
       state.blocks.trim()
       state.queryMemory.trim()
+      state.changes.update()
+      keptSteps.trim()
       state.queryMemory.shrinkAfterBurst(() => blocks.clearCache())
       blocks.reload()
       state.scrub.recheck()

@@ -43,6 +43,7 @@ import { BlockDamage } from '../../src/storage/shards/worker/repair/block-damage
 import { Scrub } from '../../src/storage/shards/worker/repair/scrub.ts'
 import type { Loss } from '../../protocols/bus/repair-messages.ts'
 import { ShardLoader } from '../../src/storage/shards/worker/shard-loader.ts'
+import { ChangeLog } from '../../src/storage/shards/worker/change-log.ts'
 import { RecentSamples } from '../../src/storage/shards/worker/recent-samples.ts'
 import { WarmUp } from '../../src/storage/query/warm-up.ts'
 
@@ -160,6 +161,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     deletions,
     hinted,
     recent,
+    changes: new ChangeLog({ views: head.views, shards, blocks, manifests, random }),
     ports,
     log,
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),

@@ -23,6 +23,15 @@ export type PlanNode = Readonly<{
 /** Bytes as they are encoded for another node. The share of the queried node itself is included. */
 export type Transfer = Readonly<{ series: number; bytes: number }>
 
+/** What a refresh of a range query would take from its previous result. */
+export type StepReuse = Readonly<{
+  steps: number
+  /** The steps that are kept, and whose samples have not changed. */
+  reusableSteps: number
+  /** Why the query does not reuse steps. */
+  reason?: string
+}>
+
 export type QueryPlan = Readonly<{
   root: PlanNode
   /** The storage workers that have read series. */
@@ -34,4 +43,6 @@ export type QueryPlan = Readonly<{
   /** Of all stages, including the requests themselves and results that were discarded. */
   bytesToShards: number
   bytesToCoordinator: number
+  /** Only for a range query, unless reuse is turned off. */
+  reuse?: StepReuse
 }>

@@ -282,6 +282,10 @@ export const serveFlagTable = [
     'query.timeout': duration('2m', 'Maximum time for a query.'),
     'query.max-concurrency': int('20', 'Maximum number of concurrent queries.'),
     'query.max-samples': int('50000000', 'Maximum number of samples that a query may hold in memory or return.'),
+    'query.reuse-steps': bool(
+      'true',
+      'Let a repeated range query evaluate only the steps that are new, or whose samples have changed.',
+    ),
     'query.convert-classic-histograms-from': texts(
       { placeholder: '<kind>', hidden: true },
       'Native histograms that queries for classic ones also find: nhcb, with the feature promql-native-histograms-as-classic.',

@@ -439,6 +439,7 @@ export class Accumulator {
 
     // Fast path without a new histogram. If it does not apply, `addToSum` aligns the buckets.
     if (this.#op === 'sum' && addInPlace(known.sum, histogram)) return
+    this.#noteLayouts(known.sum.value, histogram)
     if (known.mean === null) {
       const added = addToSum(known.sum, histogram)
       if (added === null) return this.#markIncompatible(cell, metricName(labels))
@@ -460,6 +461,11 @@ export class Accumulator {
     if (next === null) return this.#markIncompatible(cell, metricName(labels))
     if (next.boundsReconciled) this.#annotations.boundsReconciled('aggregation', this.#span)
     known.mean = next.result
+  }
+
+  /** If buckets have to be widened, the sum depends on the order of the histograms. */
+  #noteLayouts(a: Histogram, b: Histogram): void {
+    if (a.schema !== b.schema || a.zeroThreshold !== b.zeroThreshold) this.#annotations.dependsOnRange(this.#span)
   }
 
   #markIncompatible(cell: number, name: string): void {
@@ -582,6 +588,7 @@ export class Accumulator {
     if (known === undefined) return // this side has floats, so there is no result
     known.resetSeen ||= theirs.resetSeen
     known.notResetSeen ||= theirs.notResetSeen
+    this.#noteLayouts(known.sum.value, theirs.sum.value)
 
     // Null: the sums are incompatible. Undefined: one side already keeps a mean.
     const merged = known.mean === null && theirs.mean === null ? mergeSums(known.sum, theirs.sum) : undefined

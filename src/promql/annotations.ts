@@ -7,7 +7,8 @@ import { formatFloatE, formatFloatG } from '../core/model/number-text.ts'
 import type { Span } from './ast.ts'
 import { printPosition } from './parse/parse.ts'
 
-type Level = 'warning' | 'info'
+/** `internal` is never shown. It travels with the others, from the shards to the result. */
+type Level = 'warning' | 'info' | 'internal'
 
 /** Fields that are merged over all occurrences and printed with the text. */
 type Detail =
@@ -25,6 +26,8 @@ type Detail =
 export type Annotation = { level: Level; text: string; span: Span; detail: Detail | null }
 
 export type HistogramOperation = 'addition' | 'subtraction' | 'aggregation'
+
+const rangeDependenceText = 'the result depends on the range'
 
 export class Annotations {
   /**
@@ -54,6 +57,17 @@ export class Annotations {
   }
   merge(other: Annotations): void {
     for (const entry of other.entries) this.add(entry)
+  }
+
+  /**
+   * Notes that a step might have another result in a query with another range, because of what the data has shown
+   * (plan/range-dependence.ts).
+   */
+  dependsOnRange(span: Span): void {
+    this.add({ level: 'internal', text: rangeDependenceText, span, detail: null })
+  }
+  get isDependentOnRange(): boolean {
+    return this.#byText.has(rangeDependenceText)
   }
 
   invalidQuantile(phi: number, span: Span): void {

@@ -31,6 +31,23 @@ export function durationValue(
   return { ms: ms === 0 ? 0 : ms, problem: null }
 }
 
+/** Whether a duration contains range(). */
+export function usesRange(term: DurationExpr): boolean {
+  switch (term.kind) {
+    case 'constant':
+    case 'step':
+      return false
+    case 'range':
+      return true
+    case 'paren':
+      return usesRange(term.inner)
+    case 'unary':
+      return usesRange(term.operand)
+    default:
+      return usesRange(term.left) || usesRange(term.right)
+  }
+}
+
 type Failure = Readonly<{ why: string; span: DurationExpr['span'] }>
 
 function seconds(term: DurationExpr, context: DurationContext): number | Failure {

@@ -141,12 +141,15 @@ export function keepExtremes(
   const kept = new Uint8Array(input.length * steps)
   const order: number[] = []
   const heap = new RowHeap(values, op === 'topk' ? 1 : -1)
+  let hasTie = false
   for (const rows of groups.rows) {
     for (let step = 0; step < steps; step++) {
       budget.tick(rows.length * 8)
       const most = Math.min(Math.trunc(ks === null ? k : ks[step]!), input.length)
       if (most < 1) continue
       heap.clear(step, steps)
+      /** The last value that was left out although it was equal to the worst one in the heap. */
+      let tied: number | null = null
       for (let r = 0; r < rows.length; r++) {
         const row = rows[r]!
         const kind = presence[row * steps + step]!
@@ -161,14 +164,23 @@ export function keepExtremes(
         }
         const worst = heap.value(heap.rows[0]!)
         const value = values[row * steps + step]!
-        if ((op === 'topk' ? worst < value : worst > value) || (worst !== worst && value === value))
+        if ((op === 'topk' ? worst < value : worst > value) || (worst !== worst && value === value)) {
           heap.replaceFirst(row)
+          if (isTie(worst, heap.value(heap.rows[0]!))) tied = worst
+        } else if (isTie(worst, value)) tied = value
       }
+      hasTie ||= tied !== null && isTie(tied, heap.value(heap.rows[0]!))
       for (const row of heap.rows) kept[row * steps + step] = 1
       if (steps === 1) appendAll(order, heap.ranked())
     }
   }
+  // The order of the series has decided which of them stay
+  if (hasTie) annotations.dependsOnRange(span)
   return masked(input, kept, steps === 1 ? order : null, budget)
+}
+
+function isTie(a: number, b: number): boolean {
+  return a === b || (a !== a && b !== b)
 }
 
 /** The rows in `order`, or all rows, with only the marked cells. */

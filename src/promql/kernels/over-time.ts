@@ -145,7 +145,7 @@ function wholePrefixSums(values: Float64Array, length: number, into: Float64Arra
 /** A block here is this many consecutive samples, whose sum is computed once for all windows. */
 const blockLength = 32
 /** If each sample belongs to at least this many windows on average, windows are summed by blocks. */
-const overlapMax = 64
+export const overlapMax = 64
 
 /**
  * Kahan–Neumaier sum of each window, or its mean: the sum divided by the count,

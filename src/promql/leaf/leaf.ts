@@ -168,6 +168,9 @@ export function* leafSteps(
     return close()
   }
   if (set.length > (leaf.countsAbove ?? Infinity)) return close()
+  // The last bits of a mean depend on the order of its series, and only that of creation is the same in every range
+  if (set.length > 0 && set.isInCreationOrder !== true && leaf.aggregates.some(({ op }) => op === 'avg'))
+    annotations.dependsOnRange(leaf.span)
 
   // Estimate a large result before building it: it may be sparse, or need more memory
   const seriesToRead = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
@@ -530,6 +533,8 @@ class LeafRows {
     }
     vector.namesPending = this.#dropsName && !features.delayedNameRemoval
     vector.distinctWithoutNames = sameName && !this.#hasTypeOrUnit
+    // Series that differ only in type or unit are an error for a range function, even if they share no step
+    if (this.#hasTypeOrUnit) this.#annotations.dependsOnRange(this.#leaf.span)
     if (wantsVector) result.vector = vector
     aggregates.forEach((aggregate, i) => {
       const accumulator = this.#accumulators[i]!

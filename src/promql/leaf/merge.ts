@@ -41,7 +41,7 @@ export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], bud
         results.map((result) => result.kept[i]!),
         budget,
       )
-      merged.kept.push(keepExtremes(all, aggregate, aggregate.k, new Annotations(), budget, null))
+      merged.kept.push(keepExtremes(all, aggregate, aggregate.k, annotations, budget, null))
       merged.parts.push(null)
       return
     }

@@ -86,7 +86,7 @@ export class PlanGraph {
     return this.node(of.grid, 'vector', { kind: 'leaf', leaf: source.leaf, part }, `${source.leaf} ${part}`)
   }
 
-  finish(root: Node, grid: Grid, isInstant: boolean, type: ValueType): Omit<Plan, 'isMovable'> {
+  finish(root: Node, grid: Grid, isInstant: boolean, type: ValueType): Omit<Plan, 'isMovable' | 'usesBounds'> {
     this.#markVectors(root, new Set())
     const stages: number[][] = []
     this.#leaves.forEach(({ stage }, i) => (stages[stage] ??= []).push(i))

@@ -87,6 +87,8 @@ export type Plan = Readonly<{
   isInstant: boolean
   /** Whether this is an instant query whose plan can be reused at another time by shifting all its times (move.ts). */
   isMovable: boolean
+  /** Whether the query uses `@`, start(), end() or range(). */
+  usesBounds: boolean
   type: ValueType
   features: PromqlFeatures
 }>

@@ -86,6 +86,7 @@ export function plan(expr: Expr, options: PlanOptions): Plan {
   return {
     ...graph.finish(builder.buildSliced(expr, grid), grid, isInstant, type),
     isMovable: isInstant && !builder.hasOwnTimes,
+    usesBounds: builder.usesBounds,
   }
 }
 
@@ -154,6 +155,10 @@ class PlanBuilder {
    */
   get hasOwnTimes(): boolean {
     return this.#hasSubquery || this.#times.hasReturnedTime || this.#perSeries.hasUsedTime
+  }
+
+  get usesBounds(): boolean {
+    return this.#times.hasReturnedTime || this.#times.hasReturnedRange
   }
 
   /** Builds the expression once for each slice of the grid, or only once if the query is not sliced. */

@@ -1,7 +1,7 @@
 // Resolves the `@` modifiers, offsets and duration expressions of a query to milliseconds.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { AtModifier, DurationExpr, VectorSelector } from '../ast.ts'
-import { durationValue, type DurationContext } from '../duration-value.ts'
+import { durationValue, usesRange, type DurationContext } from '../duration-value.ts'
 import type { Grid } from '../leaf/leaf.ts'
 import type { TimesOfQuery } from '../info-reference.ts'
 
@@ -13,6 +13,8 @@ export class QueryTimes implements TimesOfQuery {
   readonly #durations: DurationContext
   /** Whether a point in time has been returned, as opposed to a duration. */
   hasReturnedTime = false
+  /** Whether a result has depended on the length of the query's range. */
+  hasReturnedRange = false
 
   constructor({ startMs, endMs, stepMs }: QueryRange) {
     this.#range = { startMs, endMs: stepMs === 0 ? startMs : endMs, stepMs }
@@ -23,6 +25,7 @@ export class QueryTimes implements TimesOfQuery {
   durationMs(duration: DurationExpr, { mayBeNegative = true } = {}): number {
     const { ms, problem } = durationValue(duration, this.#durations, mayBeNegative)
     if (problem !== null) throw new PromhiveError('PROMQL_PARSE', problem)
+    this.hasReturnedRange ||= usesRange(duration)
     return ms
   }
 
@@ -49,6 +52,7 @@ export class QueryTimes implements TimesOfQuery {
   secondsOf(func: string): number {
     const { startMs, endMs } = this.#range
     this.hasReturnedTime ||= func === 'start' || func === 'end'
+    this.hasReturnedRange ||= func === 'range'
     if (func === 'start') return startMs / 1000
     if (func === 'end') return endMs / 1000
     if (func === 'range') return (endMs - startMs) / 1000

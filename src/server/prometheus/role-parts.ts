@@ -164,6 +164,7 @@ export function createQueries(
     concurrencyMax: flags['query.max-concurrency'],
     samplesMax: flags['query.max-samples'],
     lookbackMs: flags['query.lookback-delta'],
+    reusesSteps: flags['query.reuse-steps'],
     evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
     supportsLeafOperations: () => hiveSupports(ports.hive, 'leafOperations'),
     quotasOf: (scope) =>

@@ -13,7 +13,7 @@ import { joinedColumns } from '../../core/base/grow-column.ts'
 import { releasePages } from '../../core/base/memory/shared-pages.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Span } from '../../core/base/span.ts'
-import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '../../core/base/metrics.ts'
+import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
@@ -40,9 +40,11 @@ import type {
 } from '../shards/shared/query-protocol.ts'
 import { priorities, type Priority } from '../../core/base/query-memory/pool.ts'
 import type { Reservation, ResponseHold } from '../../core/base/query-memory/reservation.ts'
+import { PhaseMetrics, traceQuery } from './query-phases.ts'
 import { QuerySlots } from './query-slots.ts'
 import { responseStream } from './response-stream.ts'
 import { Read, type Queryable } from './queryable.ts'
+import { ReuseControl, workerOfKey } from './reuse/reuse-control.ts'
 import { withScope } from './scoped-queryable.ts'
 import type { Visibility } from '../shards/shared/isolation.ts'
 import { TenantSlots, type TenantQuota } from './tenant-slots.ts'
@@ -71,6 +73,8 @@ export type QueryServiceOptions = Readonly<{
   concurrencyMax: number
   samplesMax: number
   lookbackMs: number
+  /** Whether range queries may reuse the steps of earlier ones. Default: false. */
+  reusesSteps?: boolean
   /** `global.evaluation_interval`: the default step of subqueries. */
   evaluationIntervalMs: () => number
   /** Whether all nodes can run the operations of leaves. Default: they can. */
@@ -110,6 +114,8 @@ export type QueryInput = Readonly<{
   partialResponse?: boolean
   /** Whether the caller can take a streamed response; default: false. */
   isStreamed?: boolean
+  /** Whether a range query may reuse the steps of an earlier one; default: false. */
+  mayReuse?: boolean
   bucket?: BucketOptions
   /** Matchers that restrict the query to a tenant's series. */
   scope?: readonly Matcher[]
@@ -117,29 +123,6 @@ export type QueryInput = Readonly<{
   external?: QueryRequest['external']
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
-
-/**
- * Records one part of a query's duration in the two metrics that show it. The series of the histogram appears with the
- * first query.
- */
-class PhaseMetrics {
-  readonly #duration: ReturnType<SummaryMetric['labels']>
-  readonly #histograms: HistogramMetric
-  readonly #name: string
-  #histogram: ReturnType<HistogramMetric['labels']> | null = null
-
-  constructor(durations: SummaryMetric, histograms: HistogramMetric, name: string) {
-    this.#duration = durations.labels(name)
-    this.#histograms = histograms
-    this.#name = name
-  }
-
-  observe(ms: number): void {
-    this.#duration.observe(ms / 1000)
-    this.#histogram ??= this.#histograms.labels(this.#name)
-    this.#histogram.observe(ms / 1000)
-  }
-}
 
 export class QueryService {
   /** Running queries of clients, without those of rules. */
@@ -161,6 +144,7 @@ export class QueryService {
   readonly #cost: CostMetrics | null
   /** Counts partial responses. */
   readonly #partial: Numbers
+  readonly #reuse: ReuseControl
 
   constructor(options: QueryServiceOptions) {
     this.#options = options
@@ -197,6 +181,7 @@ export class QueryService {
     this.#cost = options.costLimits() === null ? null : new CostMetrics(metrics)
     const partialHelp = 'Queries that could not read all samples, those of rules included.'
     this.#partial = metrics.counter('promhive_partial_responses_total', partialHelp)
+    this.#reuse = new ReuseControl({ metrics, logger: options.logger, isOn: options.reusesSteps === true })
     const slice = (name: string): PhaseMetrics => new PhaseMetrics(durations, histograms, name)
     this.#queued = slice('queue_time')
     this.#prepared = slice('prepare_time')
@@ -336,7 +321,7 @@ export class QueryService {
     const options = this.#options
     const ceilings = options.costLimits()
     const limits = ceilings === null ? null : lowerLimits(ceilings, input.cost ?? noCostLimits, options.timeoutMs)
-    return {
+    const request: QueryRequest = {
       query: input.query,
       scope: input.scope,
       external: input.external,
@@ -361,6 +346,7 @@ export class QueryService {
       queuedMs: 0,
       ...(input.bucket !== undefined && { bucket: input.bucket }),
     }
+    return input.mayReuse === true && form !== 'cost' ? this.#reuse.allow(request) : request
   }
 
   /** Runs a query and lists it in `running`, through which it can be cancelled. A disconnect cancels it too. */
@@ -467,6 +453,7 @@ export class QueryService {
     queuedMs: number,
   ): void {
     const { clock } = this.#options
+    this.#reuse.record(request, response)
     for (const [i, one] of partsOf(response).entries()) {
       const query = request.batch?.[i] ?? request.query
       this.#queued.observe(queuedMs)
@@ -543,7 +530,7 @@ export class QueryService {
 
   /**
    * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage.
-   * Workers take turns as coordinators.
+   * Workers take turns as coordinators, but a query that may reuse steps goes to the worker that keeps them.
    */
   async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, origin: QueryOrigin | null): Promise<T> {
     // A rule also sees its group's results that still wait for the disk (`unsynced`)
@@ -582,7 +569,8 @@ export class QueryService {
     isolate: () => Promise<Visibility>,
   ): Promise<T> {
     const { workers } = this.#options
-    const coordinator = this.#turn++ % workers.count
+    const { reuseKey } = request
+    const coordinator = reuseKey === undefined ? this.#turn++ % workers.count : workerOfKey(reuseKey, workers.count)
     // Joins and label functions may run on the shards only for leaves that read nothing before this time
     const pushdownFromMs = await queryable.pushdownFromMs(request)
     // Fetch the isolation while the coordinator plans
@@ -606,6 +594,7 @@ export class QueryService {
         const leaves = {
           leaves: stage.leaves,
           starts: stage.starts,
+          changes: stage.changes,
           isolation,
           mayEncode: request.form === 'vector',
           request: limits,
@@ -624,7 +613,7 @@ export class QueryService {
         stage = await workers.request(
           coordinator,
           operations.queryProvide,
-          { id, results, overlays, hidden },
+          { id, results, overlays, hidden, isPlain: canBatch },
           signal,
           columnBuffers([...plainResults(results).flat(), ...overlays.flatMap((overlay) => overlay.results)]),
         )
@@ -677,15 +666,6 @@ function isOfClient(origin: QueryOrigin | null): boolean {
 function adviceFor({ stepMs }: QueryRequest): string {
   const fewer = 'select fewer series, aggregate them (for example with sum by)'
   return stepMs === 0 ? `${fewer}, shorten the ranges` : `${fewer}, use a larger step or a shorter range`
-}
-
-/** Adds a span for each part of a query, with Prometheus' names. */
-function traceQuery(span: Span, query: string, startMs: number, endMs: number, timings: LoggedQuery['timings']): void {
-  const { queuedMs, prepareMs, evalMs, sortMs } = timings
-  const whole = span.past('promqlExec', startMs, endMs, { query })
-  let at = startMs
-  const parts = { promqlExecQueue: queuedMs, promqlPrepare: prepareMs, promqlInnerEval: evalMs, promqlSort: sortMs }
-  for (const [name, ms] of Object.entries(parts)) if (ms > 0) whole.past(name, at, (at += ms))
 }
 
 const noSamples: SampleCounts = { total: 0, read: 0, peak: 0, series: 0, perStep: null }

@@ -34,7 +34,7 @@ import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../t
 export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
 /** `skipsBucket`: the caller wants only the samples of the shards. */
 export type RawSelection = ReadQuery & Readonly<{ skipsBucket?: boolean }>
-export type LeafResults = Required<Omit<ProvideRequest, 'id'>>
+export type LeafResults = Required<Omit<ProvideRequest, 'id' | 'isPlain'>>
 
 /**
  * Sums over all heads, so a label pair counts once for each head that has it. The times are infinite if the heads are

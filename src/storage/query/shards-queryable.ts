@@ -5,10 +5,9 @@ import { largest, smallest } from '../../core/base/extremes.ts'
 import { copiedBytes } from '../../core/base/query-memory/estimate.ts'
 import { reservationOf } from '../../core/base/query-memory/reservation.ts'
 import { unpackLabels } from '../../core/model/packed-labels.ts'
-import type { Leaf } from '../../promql/engine.ts'
 import { Gaps } from '../shards/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../shards/shared/operations.ts'
-import type { QueryRequest } from '../shards/shared/query-protocol.ts'
+import type { LeavesRequest, QueryRequest } from '../shards/shared/query-protocol.ts'
 import type { Queryable, Read } from './queryable.ts'
 import type { StorageWorkers } from '../shards/main/workers.ts'
 import { loneReads, replicaReads } from './direct-reads.ts'
@@ -41,7 +40,7 @@ export function shardsQueryable({
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
       return {
-        results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query, read), read),
+        results: await requestAll(operations.runLeaves, stage, gapsOf(stage, query, read), read),
         // Only wrappers replace steps of the results, or hide steps that lack samples
         overlays: [],
         hidden: [],
@@ -90,10 +89,11 @@ export function shardsQueryable({
 /**
  * Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is.
  */
-export function gapsOf(leaves: readonly Leaf[], { form }: QueryRequest, { isOfRule }: Read): Gaps {
+export function gapsOf({ leaves, changes }: LeavesRequest, { form }: QueryRequest, { isOfRule }: Read): Gaps {
   return new Gaps({
     isOfRule,
-    startMs: smallest(leaves.map(({ startMs }) => startMs)),
+    // Reused steps are not read, but their gaps belong to the response
+    startMs: changes?.startMs ?? smallest(leaves.map(({ startMs }) => startMs)),
     // Rules request the form `vector`. A range function or subquery over part of its samples would give a wrong value
     needsWholeRange: form === 'vector' && leaves.some(({ work, grid }) => work.kind !== 'lookback' || grid.steps > 1),
   })

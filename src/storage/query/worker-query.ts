@@ -10,10 +10,13 @@
 //
 // A leaf stops early if its series are sparse: most have samples at only a few steps. A survey then estimates the sizes
 // of all leaves, and the query starts again, divided into slices of time that need less memory.
+//
+// A range query that was asked before evaluates only its newest steps, and starts again if that proves to be too few
+// (reuse/query-reuse.ts).
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../shards/worker/state.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { MemoryAccount } from '../../core/base/query-memory/account.ts'
-import { copiedBytes, listBytes } from '../../core/base/query-memory/estimate.ts'
+import { copiedBytes } from '../../core/base/query-memory/estimate.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
 import {
   Budget,
@@ -55,8 +58,8 @@ import type {
   LeavesRequest,
   ProvideRequest,
   QueryRequest,
+  ReportedLeafResult,
   ResponsePiece,
-  SampleCounts,
   StageResponse,
   VectorResponse,
 } from '../shards/shared/query-protocol.ts'
@@ -64,11 +67,16 @@ import { Explanation } from './explanation.ts'
 import { writeCost, writeStats } from './stats-json.ts'
 import { ResponseWriter } from './response-writer.ts'
 import type { SharedPages } from '../../core/base/memory/shared-pages.ts'
-import { compareLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { compareLabels, withoutLabels } from '../../core/model/labels.ts'
 import { withDefaults } from '../../promql/external-labels.ts'
 import { affecting, refuseLosses } from '../shards/shared/losses.ts'
 import { msgpackCodec } from '../../../protocols/msgpack.ts'
 import { planOf } from './query-plans.ts'
+import { plainResults } from '../shards/shared/query-protocol.ts'
+import type { ReadScope } from '../shards/worker/change-log.ts'
+import { QueryReuse } from './reuse/query-reuse.ts'
+import type { StepCache } from './reuse/step-cache.ts'
+import { labelTextBytes, limited, sampleCounts } from './result-sizes.ts'
 import { costOf } from './rule-vectors.ts'
 
 /** Limit of warnings, and of infos, in a response. */
@@ -110,6 +118,8 @@ type QueryState = {
   staged: number
   /** What a leaf has measured when it stopped at sparse series. Null unless the query waits for the survey. */
   stoppedSparsity: number | null
+  /** Null unless the request may reuse steps. */
+  reuse: QueryReuse | null
   /** In a batch: its result, which waits for those of the others. */
   vector?: VectorResponse
 }
@@ -119,13 +129,16 @@ export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvid
 /** Runs the leaves of one stage on this worker's shards. */
 function* stageSteps(
   state: WorkerState,
-  { leaves, starts, mayEncode, request, remote, flat, localFromMs, isolation }: LeavesRequest,
+  { leaves, starts, mayEncode, request, remote, flat, localFromMs, isolation, changes }: LeavesRequest,
   context: RequestContext,
 ): Steps<WorkerResponse<LeavesResponse>> {
   const { head, blocks, queried, recent } = state
   // The view of the head hides unfinished appends. Hints are samples of spooled records that the log has yet to deliver
-  const view = head.views.open(recent.capsOf(isolation))
+  const hidden = recent.capsOf(isolation)
+  const view = head.views.open(hidden)
   const hints = state.hinted.openParts(context.shards, isolation)
+  const endRead =
+    changes && state.changes.beginRead({ shards: context.shards, hidden, hints: hints.parts }, changes.since)
   const sourceOf = (more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
     storedSeries(state, { view, shards: context.shards, fromMs, hints: hints.parts }, more)
   try {
@@ -155,7 +168,8 @@ function* stageSteps(
 
     // Small results travel as one buffer, which only the coordinator decodes. So this excludes results with `coverage`,
     // which is read on the way
-    const messages = packed.map(({ message }) => message)
+    const messages: ReportedLeafResult[] = packed.map(({ message }) => message)
+    if (endRead !== undefined) messages[0] = { ...messages[0]!, report: endRead() }
     if (
       mayEncode === true &&
       context.memory.usedBytes < encodedBytesMax &&
@@ -176,19 +190,23 @@ function* stageSteps(
 }
 
 /** The worker's handlers. `query` runs a whole query or batch here; `queryDrop` ends a query that was abandoned. */
-export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
+export function queryRequests(state: WorkerState, keptSteps: StepCache): Handlers<QueryOperation> {
   const { head, pages, queryMemory, queried, recent } = state
   /** Queries that wait for their next request: single ones, and batches. */
   const waiting = new Map<number, readonly QueryState[]>()
   return {
     *query(request, context) {
       const vectors: VectorResponse[] = []
-      const view = head.views.open(recent.capsOf(request.isolation))
+      const hidden = recent.capsOf(request.isolation)
+      const view = head.views.open(hidden)
       const hints = state.hinted.openParts(context.shards, request.isolation)
       try {
         for (const one of requestsOf(request)) {
           const query = begin(one, context, view)
-          const response = yield* serve([query], wholeSteps(query, view, hints.parts))
+          const response = yield* serve(
+            [query],
+            wholeSteps(query, view, { shards: context.shards, hidden, hints: hints.parts }),
+          )
           if (request.batch === undefined) return response
           vectors.push(response.body as VectorResponse)
           if (query.budget.takePause()) yield
@@ -207,9 +225,10 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
       return serve(queries, nextSteps(queries, form === 'cost' ? sampledLeaves(queries[0]!.planned) : []))
     },
     runLeaves: (request, context) => stageSteps(state, request, context),
-    queryProvide({ id, results, overlays = [], hidden = [] }, context) {
+    queryProvide({ id, results, overlays = [], hidden = [], isPlain = false }, context) {
       const queries = resume(id, context)
       for (const query of queries) query.hidden = [...query.hidden, ...hidden]
+      for (const { reuse } of queries) reuse?.noteStage(plainResults(results), { isPlain })
       return serve(queries, provideSteps(queries, results, overlays))
     },
     queryMore({ id }, context) {
@@ -226,8 +245,11 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   /** Plans a query and opens its memory account. `view` is null for a coordinator, which reads no samples itself. */
   function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): QueryState {
     const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
-    const whole = planOf(request, () => checkPlanning(request, context, timing))
-    const planned = maySlice(request, whole) ? stoppingIfSparse(whole) : whole
+    const poll = (): void => checkPlanning(request, context, timing)
+    const whole = planOf(request, poll)
+    const reuse = request.reuseKey === undefined ? null : new QueryReuse(keptSteps, request.reuseKey, request, whole)
+    const evaluated = evaluatedPart({ request, reuse })
+    const planned = sliceable(request, evaluated === request ? whole : planOf(evaluated, poll))
     timing.preparedMs = context.monotonicMs()
     const id = context.reservation
     const memory = queryMemory.open(id)
@@ -251,6 +273,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
       continues: false,
       staged: 0,
       stoppedSparsity: null,
+      reuse,
     }
     return query
   }
@@ -274,19 +297,18 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     }
   }
 
-  function end({ writer, memory }: QueryState): void {
+  function end({ writer, memory, reuse }: QueryState): void {
+    reuse?.close()
     writer?.drop()
     memory.close()
   }
 
   /** Evaluates a query whose series are all in this worker. */
-  function* wholeSteps(
-    query: QueryState,
-    view: ReadView,
-    hints: readonly SeriesPart[],
-  ): Steps<WorkerResponse<FinalResponse>> {
-    const { request, planned, budget, timing, context } = query
-    const source = storedSeries(state, { view, shards: context.shards, hints })
+  function* wholeSteps(query: QueryState, view: ReadView, scope: ReadScope): Steps<WorkerResponse<FinalResponse>> {
+    const { request, planned, budget, timing, context, reuse } = query
+    const changes = reuse?.changesRequest
+    const endRead = changes && state.changes.beginRead(scope, changes.since)
+    const source = storedSeries(state, { view, shards: scope.shards, hints: scope.hints })
     for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
     if (request.form === 'cost') {
       const { evaluation } = query
@@ -300,21 +322,27 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
       refuseLosses(
         affecting(
           state.manifests.losses,
-          planned.leaves.map(({ leaf }) => leaf),
+          query.planned.leaves.map(({ leaf }) => leaf),
         ),
       )
-    throwIfSamplesLost()
 
-    // Null unless a leaf has stopped at sparse series
-    const slices = yield* leavesSteps(planned, query.evaluation, source, budget)
-    if (slices !== null) {
-      restartInSlices(query, slices)
-      yield* leavesSteps(query.planned, query.evaluation, source, budget)
+    let result: QueryResult | null = null
+    while (result === null) {
+      throwIfSamplesLost()
+      // Null unless a leaf has stopped at sparse series
+      const slices = yield* leavesSteps(query.planned, query.evaluation, source, budget)
+      if (slices !== null) {
+        restartInSlices(query, slices)
+        yield* leavesSteps(query.planned, query.evaluation, source, budget)
+      }
+      throwIfSamplesLost()
+      if (endRead !== undefined) reuse!.noteRead(endRead())
+      // All samples have been read, unless further queries of the batch or another attempt need the view
+      if (request.batch === undefined && reuse?.isPartial !== true) view.close()
+      result = yield* resultSteps(query)
     }
-    throwIfSamplesLost()
-    // All samples have been read, unless further queries of the batch need the view
     if (request.batch === undefined) view.close()
-    return yield* responseSteps(query)
+    return yield* responseSteps(query, result)
   }
 }
 
@@ -323,22 +351,32 @@ function scheduleOf({ planned, evaluation, budget, request: { pushdownFromMs = I
 }
 
 /**
- * Whether the query may be divided into slices of time (src/promql/plan/slicing.ts). It may not if it has limits of
- * query-cost, or reads a bucket or a remote server: each slice would count its series, and send its requests, again.
+ * Lets the query be divided into slices of time (src/promql/plan/slicing.ts), unless it has limits of query-cost, or
+ * reads a bucket or a remote server: each slice would count its series, and send its requests, again.
  */
-function maySlice(
-  { form, seriesMax, samplesReadMax, pushdownFromMs = -Infinity }: QueryRequest,
-  { leaves }: Plan,
-): boolean {
-  if (form === 'cost' || form === 'plan' || seriesMax > 0 || samplesReadMax > 0) return false
+function sliceable({ form, seriesMax, samplesReadMax, pushdownFromMs = -Infinity }: QueryRequest, plan: Plan): Plan {
+  if (form === 'cost' || form === 'plan' || seriesMax > 0 || samplesReadMax > 0) return plan
   // From `pushdownFromMs` on, only the shards are read
-  return leaves.every(({ leaf }) => leaf.startMs >= pushdownFromMs)
+  return plan.leaves.every(({ leaf }) => leaf.startMs >= pushdownFromMs) ? stoppingIfSparse(plan) : plan
 }
 
-/** Discards what the query has evaluated, after one of its leaves has stopped at sparse series. */
+/** The request without the steps that it reuses. */
+function evaluatedPart({ request, reuse }: Pick<QueryState, 'request' | 'reuse'>): QueryRequest {
+  return reuse?.isPartial === true ? { ...request, startMs: reuse.startMs } : request
+}
+
+/** Starts again after a leaf has stopped at sparse series. */
 function restartInSlices(query: QueryState, slices: number): void {
-  const { request, budget } = query
-  query.planned = planOf(request, () => budget.poll(), slices)
+  restart(
+    query,
+    planOf(evaluatedPart(query), () => query.budget.poll(), slices),
+  )
+}
+
+/** Discards what the query has evaluated. */
+function restart(query: QueryState, plan: Plan): void {
+  const { budget } = query
+  query.planned = plan
   query.stoppedSparsity = null
   query.evaluation = new Evaluation(query.planned, budget)
   query.schedule &&= scheduleOf(query)
@@ -412,22 +450,25 @@ function* nextSteps(queries: readonly QueryState[], sampled: readonly Leaf[]): S
   const leaves: Leaf[] = []
   const starts: number[] = []
   for (const query of queries.filter(({ vector }) => vector === undefined)) {
-    const { request, schedule, evaluation, timing, context } = query
-    const own = schedule === null ? sampled : yield* stageOf(query, schedule)
+    const { request, evaluation, timing, context } = query
+    const { own, result } = query.schedule === null ? { own: sampled, result: null } : yield* stageOf(query)
     query.staged = own.length
     starts.push(leaves.length)
     for (const leaf of own) leaves.push(leaf)
     if (own.length > 0) continue
     // This query needs no more leaves
     const response =
-      schedule === null ? { body: costResponse(request, evaluation, timing, context) } : yield* responseSteps(query)
+      result === null
+        ? { body: costResponse(request, evaluation, timing, context) }
+        : yield* responseSteps(query, result)
     if (request.batch === undefined) return { ...response, body: { kind: 'answer', answer: response.body } }
     query.vector = response.body as VectorResponse
   }
 
   const first = queries[0]!
   first.continues = leaves.length > 0
-  if (first.continues) return { body: { kind: 'leaves', id: first.id, leaves, starts } }
+  if (first.continues)
+    return { body: { kind: 'leaves', id: first.id, leaves, starts, changes: first.reuse?.changesRequest } }
 
   // The queries of a batch have waited for each other, so its time is divided by their costs
   const vectors = queries.map(({ vector }) => vector!)
@@ -442,8 +483,30 @@ function* nextSteps(queries: readonly QueryState[], sampled: readonly Leaf[]): S
   }
 }
 
-function* stageOf({ planned, stoppedSparsity }: QueryState, schedule: LeafSchedule): Steps<readonly Leaf[]> {
-  return stoppedSparsity === null ? yield* schedule.nextSteps() : surveyLeaves(planned)
+/** The query's `own` leaves for the next stage. If it needs no more, its result. */
+function* stageOf(query: QueryState): Steps<Readonly<{ own: readonly Leaf[]; result: QueryResult | null }>> {
+  for (;;) {
+    const own = query.stoppedSparsity === null ? yield* query.schedule!.nextSteps() : surveyLeaves(query.planned)
+    if (own.length > 0) return { own, result: null }
+    const result = yield* resultSteps(query)
+    if (result !== null) return { own, result }
+  }
+}
+
+/** Evaluates the rest of a query whose leaves have been provided. Null if it has started again, with more steps. */
+function* resultSteps(query: QueryState): Steps<QueryResult | null> {
+  const { evaluation, reuse, budget } = query
+  if (reuse === null) return yield* evaluation.resultSteps()
+  const result = yield* reuse.resultSteps(evaluation, budget)
+  if (result === null)
+    restart(
+      query,
+      sliceable(
+        query.request,
+        planOf(evaluatedPart(query), () => budget.poll()),
+      ),
+    )
+  return result
 }
 
 /**
@@ -504,10 +567,9 @@ function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { s
     throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in query preparation')
 }
 
-/** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */
-function* responseSteps(query: QueryState): Steps<WorkerResponse<FinalResponse>> {
-  const { request, timing, memory, pages, context } = query
-  const whole = yield* query.evaluation.resultSteps()
+/** Returns the response to a query, or the first piece of it. */
+function* responseSteps(query: QueryState, whole: QueryResult): Steps<WorkerResponse<FinalResponse>> {
+  const { request, timing, memory, pages, context, reuse } = query
   const result = { ...whole, value: withoutSteps(labelledSamples(whole.value, query), query.hidden) }
   timing.evaluatedMs = context.monotonicMs()
   const { warnings, infos } = result.annotations.print(request.query, annotationsMax)
@@ -515,7 +577,7 @@ function* responseSteps(query: QueryState): Steps<WorkerResponse<FinalResponse>>
   const evalMs = timing.evaluatedMs - timing.preparedMs
 
   if (query.explanation !== null) {
-    const plan = JSON.stringify(query.explanation.result(query.schedule?.tasks ?? []))
+    const plan = JSON.stringify({ ...query.explanation.result(query.schedule?.tasks ?? []), reuse: reuse?.explanation })
     return { body: { plan, warnings, prepareMs, evalMs, sortMs: 0, samples: sampleCounts(request, result) } }
   }
 
@@ -544,7 +606,8 @@ function* responseSteps(query: QueryState): Steps<WorkerResponse<FinalResponse>>
 
   if (isStreamed) query.budget.answerBytes(labelTextBytes(value))
   const piece = yield* pieceSteps(query)
-  return { ...piece, body: { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples } }
+  const body = { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples }
+  return { ...piece, body: reuse === null ? body : { ...body, reuse: reuse.outcome } }
 }
 
 /** The response to the query of a rule. */
@@ -586,50 +649,4 @@ function* pieceSteps(query: QueryState): Steps<WorkerResponse<ResponsePiece>> {
   const piece = yield* query.writer!.nextPiece()
   query.continues = !piece.body.isLast
   return piece
-}
-
-/**
- * About how long the labels of a result are as text. Only they can make a response larger than --query.max-samples
- * allows.
- */
-function labelTextBytes(value: QueryValue): number {
-  const lengthOf = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
-  if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => lengthOf(labels))
-  if (value.kind !== 'vector' && value.kind !== 'matrix') return 0
-  // `limit` may have left out series, so scale to those that remain
-  const { labels, length } = value.vector
-  return (
-    (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)
-  )
-}
-
-function sampleCounts({ stats: requested, promql }: QueryRequest, { stats }: QueryResult): SampleCounts {
-  const perStep = requested === 'all' && promql.perStepStats
-  return {
-    total: stats.totalQueryableSamples,
-    read: stats.samplesRead,
-    peak: stats.peakSamples,
-    series: stats.seriesTouched,
-    perStep: perStep ? { total: stats.totalQueryableSamplesPerStep, read: stats.samplesReadPerStep } : null,
-  }
-}
-
-/** Limits a result to `limit` series. */
-function limited(value: QueryValue, limit: number): { value: QueryValue; truncated: boolean } {
-  if (limit <= 0) return { value, truncated: false }
-  switch (value.kind) {
-    case 'vector':
-      if (value.vector.length <= limit) break
-      return { value: { ...value, vector: { ...value.vector, length: limit } }, truncated: true }
-    case 'matrix':
-      if (value.order.length <= limit) break
-      return { value: { ...value, order: value.order.subarray(0, limit) }, truncated: true }
-    case 'samples':
-      if (value.series.length <= limit) break
-      return { value: { ...value, series: value.series.slice(0, limit) }, truncated: true }
-    case 'scalar':
-    case 'string':
-      break
-  }
-  return { value, truncated: false }
 }

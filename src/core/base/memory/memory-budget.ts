@@ -73,7 +73,8 @@ const cacheShares = {
   patterns: 0.05,
   blockPages: 0.2,
   queries: 0.2,
-  history: 0.2,
+  history: 0.15,
+  keptSteps: 0.05,
 } as const
 
 /** The size of one kind of cache in all threads together: `wantedBytes`, or less if the budget is small. */

@@ -58,7 +58,7 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
       const bucketStage = await history.stage(stage.leaves, query)
       const local = await inner.leaves({ ...stage, leaves: bucketStage.localLeaves }, query, read)
 
-      const gaps = gapsOf(stage.leaves, query, read)
+      const gaps = gapsOf(stage, query, read)
       const fromBucket = await bucketStage.read(
         plainResults(local.results),
         localStorage(holders, stage.remote?.flat() ?? [], gaps, read.signal),

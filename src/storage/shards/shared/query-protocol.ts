@@ -10,6 +10,7 @@ import type { Matcher } from '../../../core/model/matcher.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../../promql/engine.ts'
 import type { Isolation } from './isolation.ts'
+import type { ChangesRequest, ReadReport, ReuseOutcome } from './reuse-protocol.ts'
 
 /** A query for a storage worker. */
 export type QueryRequest = Readonly<{
@@ -63,6 +64,8 @@ export type QueryRequest = Readonly<{
   /** Whether a large response may end after its first piece, so that the rest has to be fetched with `queryMore`. */
   isStreamed?: boolean
   bucket?: BucketOptions
+  /** Range queries with the same key may reuse each other's steps. Without a key, all steps are evaluated. */
+  reuseKey?: string
   /** The unfinished appends, which the query must not see. */
   isolation?: Isolation
 }>
@@ -100,7 +103,7 @@ type Timings = Readonly<{
 export type ResponsePiece = Readonly<{ data: readonly Uint8Array[]; isLast: boolean }>
 export type QueryResponse = Timings &
   ResponsePiece &
-  Readonly<{ truncated: boolean; warnings: readonly string[]; infos: readonly string[] }>
+  Readonly<{ truncated: boolean; warnings: readonly string[]; infos: readonly string[]; reuse?: ReuseOutcome }>
 /** The response for the form `cost`. */
 export type CostResponse = Timings & Readonly<{ cost: QueryCost; warnings: readonly string[] }>
 /** The response for the form `plan`: a QueryPlan (protocols/http/query-plan.ts) as JSON. */
@@ -128,6 +131,8 @@ export type LeavesRequest = Readonly<{
   starts?: readonly number[]
   /** Whether the response may be MessagePack; see `LeavesResponse`. */
   mayEncode?: boolean
+  /** Set if the query keeps or reuses steps. */
+  changes?: ChangesRequest | undefined
   remote?: readonly (readonly RemoteColumns[])[]
   /** Like `remote`, but as chunks. Only trials (`promhive try`) set it, because nodes before 0.6 would ignore it. */
   flat?: readonly (readonly FlatSeries[])[]
@@ -142,7 +147,10 @@ export type LeavesRequest = Readonly<{
  * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and bytes cost them far
  * less than many small columns. Results with `coverage` (how far samples fill each step's window) are never encoded.
  */
-export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
+export type LeavesResponse = readonly ReportedLeafResult[] | Uint8Array
+
+/** If the request has `changes`, the first result of each worker has a `report`. */
+export type ReportedLeafResult = PackedLeafResult & Readonly<{ report?: ReadReport }>
 
 /**
  * Many series in a few typed arrays. The labels and chunks of series i are from entry i to entry i + 1 of `labelStarts`
@@ -195,14 +203,22 @@ export type ProvideRequest = Readonly<{
   results: LeavesResponse[]
   overlays?: LeafOverlay[]
   hidden?: HiddenSteps
+  /** True if no source has added a warning or an info so far, or has replaced or hidden steps. */
+  isPlain?: boolean
 }>
 
 /** The coordinator's response after each stage: the leaves to run next, or the final result. */
 export type StageResponse =
-  | Readonly<{ kind: 'leaves'; id: number; leaves: readonly ExtendedLeaf[]; starts: readonly number[] }>
+  | Readonly<{
+      kind: 'leaves'
+      id: number
+      leaves: readonly ExtendedLeaf[]
+      starts: readonly number[]
+      changes?: ChangesRequest | undefined
+    }>
   | Readonly<{ kind: 'answer'; answer: FinalResponse }>
 
 /** The responses that are not encoded. */
-export function plainResults(responses: readonly LeavesResponse[]): (readonly PackedLeafResult[])[] {
+export function plainResults(responses: readonly LeavesResponse[]): (readonly ReportedLeafResult[])[] {
   return responses.flatMap((response) => (response instanceof Uint8Array ? [] : [response]))
 }

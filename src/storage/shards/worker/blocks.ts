@@ -83,6 +83,8 @@ export class WorkerBlocks {
   readonly #blocks = new Map<string, BlockReader>()
   /** The foreign blocks that another worker manages. */
   readonly #foreign: ForeignBlocks
+  /** Grows whenever the result of `parts` changes: with the blocks, and with what retention rules hide of them. */
+  revision = 0
   /** Cached for `parts`; null after a change. */
   #parts: readonly BlockPart[] | null = null
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
@@ -308,6 +310,7 @@ export class WorkerBlocks {
   }
 
   #changed(): void {
+    this.revision++
     this.#parts = null
     this.#onChange()
   }

@@ -189,6 +189,7 @@ export class Shard {
       counts,
       refusals,
     })
+    this.head.views.appended(oldestMs)
     this.#addExemplars(batch, publisher, counts)
     if (batch.deletions.length > 0) this.#delete(offset, resolved(batch.deletions, offset, this.ledger()))
     for (const ref of batch.released) this.#release(publisher, ref)

@@ -22,6 +22,7 @@ import type { QueriedMetrics } from './queried-metrics.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
 import type { Scrub } from './repair/scrub.ts'
+import type { ChangeLog } from './change-log.ts'
 import type { RecentSamples } from './recent-samples.ts'
 
 /** `nextTurn` runs a function after the pending messages have been handled. Default: a timer without delay. */
@@ -46,6 +47,7 @@ export type WorkerState = Readonly<{
   deletions: BlockDeletions
   hinted: HintedRecords
   recent: RecentSamples
+  changes: ChangeLog
   ports: WorkerPorts
   log: Logger
   /** Where JSON responses are written. */

@@ -24,6 +24,7 @@ export class ReadViews {
   readonly #copyNewestTimes: () => Float64Array
   /** Shared by all views that were frozen since the last record was applied. */
   #caps: Float64Array | null = null
+  #changedFromMs = Infinity
 
   /** @param newest copies the newest time of every series. */
   constructor(newest: () => Float64Array) {
@@ -66,7 +67,20 @@ export class ReadViews {
 
   /** To be called before samples, chunks or blocks are removed or moved. */
   beforeRemoval(): void {
+    this.#changedFromMs = -Infinity
     for (const view of this.#open) view.beforeRemoval()
+  }
+
+  /** To be called with the time of the oldest sample that a record has added. */
+  appended(oldestMs: number): void {
+    this.#changedFromMs = Math.min(this.#changedFromMs, oldestMs)
+  }
+
+  /** The oldest time that has changed since the last call: −Infinity after a removal, Infinity if none has. */
+  takeChangedFromMs(): number {
+    const fromMs = this.#changedFromMs
+    this.#changedFromMs = Infinity
+    return fromMs
   }
 
   /** To be called with the numbers of removed series. They will be used again for series that no open view has seen. */

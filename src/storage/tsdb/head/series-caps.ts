@@ -11,6 +11,8 @@ export class SeriesCaps {
   readonly #starts: Uint32Array
   #times = new Float64Array(4 * pageLength).fill(Infinity)
   #end = pageLength
+  /** No sample before this time is hidden. */
+  hiddenFromMs = Infinity
 
   /** @param seriesEnd only series below this number can get a cap. */
   constructor(seriesEnd: number) {
@@ -23,6 +25,7 @@ export class SeriesCaps {
   }
 
   set(series: number, timeMs: number): void {
+    this.hiddenFromMs = Math.min(this.hiddenFromMs, timeMs)
     const start = (this.#starts[series >> pageBits] ||= this.#addPage())
     this.#times[start + (series & (pageLength - 1))] = timeMs
   }

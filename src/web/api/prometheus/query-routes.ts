@@ -86,6 +86,8 @@ export type QueryOptions = Readonly<{
   partialResponse?: boolean
   /** Whether a large response may be streamed. Default: false. */
   isStreamed?: boolean
+  /** Whether a range query may reuse the steps of an earlier one. Default: false. */
+  mayReuse?: boolean
   /** Parameters for reading samples from object storage. */
   bucket?: BucketParameters
   /** Who has sent the query, for the query log. */
@@ -202,6 +204,7 @@ const rangeParameters: readonly Parameter[] = [
   timeParameter('end', 'The last possible step.', { required: true }),
   parameter('step', 'From one step to the next.', ref('Duration'), '15s', { required: true }),
   queryParameter('The expression: a scalar or an instant vector.'),
+  parameter('nocache', 'Evaluates all steps, instead of reusing those of an earlier query.', flag, true),
   ...optionParameters,
 ]
 
@@ -506,6 +509,7 @@ async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Pro
     cost: edge.options.enableQueryCost ? costOf(form) : null,
     partialResponse: partialResponseOf(form),
     isStreamed: true,
+    mayReuse: booleanOf(form.first('nocache')) !== true,
     ...bucketParametersOf(form),
     origin: originOf(edge, request),
   }

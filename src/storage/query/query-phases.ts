@@ -1,0 +1,42 @@
+// Reports how long the phases of a query have taken, as metrics and as spans of a trace.
+import type { HistogramMetric, SummaryMetric } from '../../core/base/metrics.ts'
+import type { Span } from '../../core/base/span.ts'
+import type { LoggedQuery } from './query-log.ts'
+
+/**
+ * Records one part of a query's duration in the two metrics that show it. The series of the histogram appears with the
+ * first query.
+ */
+export class PhaseMetrics {
+  readonly #duration: ReturnType<SummaryMetric['labels']>
+  readonly #histograms: HistogramMetric
+  readonly #name: string
+  #histogram: ReturnType<HistogramMetric['labels']> | null = null
+
+  constructor(durations: SummaryMetric, histograms: HistogramMetric, name: string) {
+    this.#duration = durations.labels(name)
+    this.#histograms = histograms
+    this.#name = name
+  }
+
+  observe(ms: number): void {
+    this.#duration.observe(ms / 1000)
+    this.#histogram ??= this.#histograms.labels(this.#name)
+    this.#histogram.observe(ms / 1000)
+  }
+}
+
+/** Adds a span for each part of a query, with Prometheus' names. */
+export function traceQuery(
+  span: Span,
+  query: string,
+  startMs: number,
+  endMs: number,
+  timings: LoggedQuery['timings'],
+): void {
+  const { queuedMs, prepareMs, evalMs, sortMs } = timings
+  const whole = span.past('promqlExec', startMs, endMs, { query })
+  let at = startMs
+  const parts = { promqlExecQueue: queuedMs, promqlPrepare: prepareMs, promqlInnerEval: evalMs, promqlSort: sortMs }
+  for (const [name, ms] of Object.entries(parts)) if (ms > 0) whole.past(name, at, (at += ms))
+}

@@ -1,0 +1,30 @@
+// The parts of a query's messages that let it reuse the steps of an earlier one (src/storage/query/reuse/).
+
+/** The state of one source of samples: a storage worker, together with the shards that were read from it. */
+export type SourceVersion = Readonly<{ source: string; version: number }>
+
+/** Asks the storage workers for a `ReadReport`. Nodes of 0.8 ignore it, so nothing is reused that they have read. */
+export type ChangesRequest = Readonly<{
+  /** What the earlier query has read; empty if there was none. */
+  since: readonly SourceVersion[]
+  /** The time of the oldest sample that the response depends on, including its reused steps. */
+  startMs: number
+}>
+
+/** Describes one read of a source. `version` is that of its beginning. */
+export type ReadReport = SourceVersion &
+  Readonly<{
+    /** The oldest time that has changed between the earlier query and the end of this read; Infinity if none has. */
+    changedFromMs: number
+    /** From this time on, the read may differ from `version`, for example because it has hidden an append. */
+    untrackedFromMs: number
+  }>
+
+/** What has become of a query that was allowed to reuse steps. */
+export type ReuseOutcome =
+  | Readonly<{ kind: 'reused'; steps: number }>
+  | Readonly<{ kind: 'evaluated' }>
+  /** It was evaluated in full, to check the steps that it could have reused. */
+  | Readonly<{ kind: 'confirmed' }>
+  /** That check has failed, first for this series and time. */
+  | Readonly<{ kind: 'different'; series: string; timeMs: number }>

@@ -1,0 +1,81 @@
+// Knows the oldest time at which a storage worker's data has changed since an earlier read, so that a range query can
+// reuse the steps before that time (src/storage/query/reuse/).
+//
+// Nobody has to report a change here. New samples and removals from the head pass through the head's views. All else
+// that a read depends on is compared with what the previous read has found: shards, blocks and what is hidden of them,
+// and losses. Any change other than a new sample counts for all times.
+import { randomId, type Random } from '../../../core/ports/random.ts'
+import type { ReadViews } from '../../tsdb/head/read-view.ts'
+import type { SeriesCaps } from '../../tsdb/head/series-caps.ts'
+import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
+import type { ReadReport, SourceVersion } from '../shared/reuse-protocol.ts'
+import { Arrivals } from './arrivals.ts'
+import type { WorkerBlocks } from './blocks.ts'
+import type { Manifests } from './repair/manifests.ts'
+import type { Shard } from './shard.ts'
+
+export type ChangeLogDependencies = Readonly<{
+  views: ReadViews
+  shards: ReadonlyMap<number, Shard>
+  blocks: WorkerBlocks
+  manifests: Manifests
+  random: Random
+}>
+
+/** What one read sees. `shards`: 1 for each shard that it reads; null: all. `hidden`: its isolation. */
+export type ReadScope = Readonly<{ shards: Uint8Array | null; hidden: SeriesCaps | null; hints: readonly SeriesPart[] }>
+
+export class ChangeLog {
+  readonly #deps: ChangeLogDependencies
+  /** The oldest time of each change, by version. */
+  readonly #changes = new Arrivals()
+  #version = 0
+  /** The result of `#currentContents` at the last update. */
+  #contents: readonly unknown[] = []
+  /** Tells this worker from all others, and from its successor after a restart. Null until the first read. */
+  #workerId: string | null = null
+
+  constructor(deps: ChangeLogDependencies) {
+    this.#deps = deps
+  }
+
+  /**
+   * To be called when a read opens its view. Returns a function that describes the read when it has ended.
+   * @param since the versions that an earlier query has read, of this worker and of others.
+   */
+  beginRead({ shards, hidden, hints }: ReadScope, since: readonly SourceVersion[]): () => ReadReport {
+    this.#workerId ??= randomId(this.#deps.random)
+    const source = `${this.#workerId} ${shards?.join('') ?? 'all'}`
+    const earlier = since.find((one) => one.source === source)
+    this.update()
+    const version = this.#version
+    // The changes of hints are not followed
+    const untrackedFromMs = hints.length > 0 ? -Infinity : (hidden?.hiddenFromMs ?? Infinity)
+
+    return () => {
+      this.update()
+      const changedFromMs = earlier === undefined ? -Infinity : this.#changes.oldestSince(earlier.version)
+      return { source, version, changedFromMs, untrackedFromMs }
+    }
+  }
+
+  /** Records the changes since the last call. To be called now and then too, which lets go of dropped shards. */
+  update(): void {
+    const contents = this.#currentContents()
+    const isSame = contents.length === this.#contents.length && contents.every((one, i) => one === this.#contents[i])
+    this.#contents = contents
+
+    const headFromMs = this.#deps.views.takeChangedFromMs()
+    const fromMs = isSame ? headFromMs : -Infinity
+    if (fromMs < Infinity) this.#changes.note(++this.#version, fromMs)
+  }
+
+  /** A list of which at least one element is replaced when a read would find something else outside the head. */
+  #currentContents(): unknown[] {
+    const { shards, blocks, manifests } = this.#deps
+    const contents: unknown[] = [blocks.revision, manifests.losses.length > 0 ? manifests.losses : null]
+    for (const shard of shards.values()) contents.push(shard, shard.modulus, manifests.of(shard.id).imported.join())
+    for (const block of blocks.all()) contents.push(block.tombstones, block.isDamaged)
+    return contents
+  }
+}
