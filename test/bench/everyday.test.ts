@@ -1,6 +1,7 @@
 // What a server that is four days old is asked all day: a dashboard of one machine, and rules with long windows. It
 // runs beside the programs in BENCH_PEERS, of which the first must be a Prometheus 3, whose answers it must equal.
-// VictoriaMetrics has no result cache. Needs prometheus-node-exporter. Only with BENCH=1.
+// Result caches are on, as by default, but the first eight rounds open no dashboard twice. Needs
+// prometheus-node-exporter. Only with BENCH=1.
 //
 //   SCALE         multiplies the 8 machines and 3 API servers, which have about 5,000 series (1)
 //   MEMORY        a memory limit for all servers, such as 256MiB
@@ -43,7 +44,7 @@ const warmUpRounds = Math.floor(ROUNDS * 0.4)
 
 async function start(program, { from, memory }) {
   const flags = program.isVictoria
-    ? ['-retentionPeriod=10y', '-search.disableCache', ...(memory ? [`-memory.allowedBytes=${memory}`] : [])]
+    ? ['-retentionPeriod=10y', ...(memory ? [`-memory.allowedBytes=${memory}`] : [])]
     : ['--storage.tsdb.retention.time=60d']
   const server = await startCompared(program, {}, { flags, from, env: memory ? { GOMEMLIMIT: memory } : {} })
   onTestFinished(() => server.stop())
