@@ -26,7 +26,7 @@ import { endedSeries, histogramCounts, openChunks, staleSeries } from '../../src
 import { finishSteps } from '../../src/core/base/steps.ts'
 import { writeLabelSets } from '../../src/storage/shards/shared/label-sets-json.ts'
 import { chunksOf } from '../../src/storage/shards/worker/chunks.ts'
-import { latestOf } from '../../src/storage/shards/worker/latest.ts'
+import { federationOf, latestOf } from '../../src/storage/shards/worker/latest.ts'
 import { storedSeries } from '../../src/storage/shards/worker/readable-series.ts'
 import { WrittenResponse } from '../../src/storage/shards/worker/written-response.ts'
 import type { WorkerStatus, MaintainResponse } from '../../src/storage/shards/shared/worker-protocol.ts'
@@ -100,7 +100,16 @@ function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | strin
 }
 
 type SeriesOperation =
-  'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
+  | 'labelNames'
+  | 'labelValues'
+  | 'series'
+  | 'listed'
+  | 'latest'
+  | 'federate'
+  | 'lastFloats'
+  | 'samples'
+  | 'chunks'
+  | 'exemplars'
 
 /** Memory of a label value in the set and list that are made of it, in this thread and in the main thread. */
 const labelValueBytes = 150
@@ -191,6 +200,10 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
       // The selected metrics count as used, unless the server is only checking its own rules
       if (request.isCheck !== true) for (const matchers of request.matchers) queried.exported(matchers)
       return latestOf(state, request, context)
+    },
+    federate(request, context) {
+      for (const matchers of request.matchers) queried.exported(matchers)
+      return federationOf(state, request, context)
     },
     lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
     samples(request, context) {

@@ -61,6 +61,8 @@ export const firstFormats = {
   retentionRules: 7,
   /** No time counts as observed for unused metrics, because such a node keeps no record of its reads. */
   metricUse: 7,
+  /** Nodes return the samples for /federate as columns, and the main thread of the requested node writes them. */
+  writtenFederation: 7,
 } as const
 export type Capability = keyof typeof firstFormats
 

@@ -65,7 +65,8 @@ export function nameText(name: string): string {
   return isLegacyMetricName(name) ? name : quoted(name)
 }
 
-function quoted(text: string): string {
+/** A name or label value in quotes. */
+export function quoted(text: string): string {
   if (!/[\\"\n]/.test(text)) return `"${text}"`
   return `"${text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n')}"`
 }

@@ -1,4 +1,6 @@
 // A backend for the HTTP edge that answers from constants and remembers what it was asked.
+import { federationPartSteps } from '../../protocols/exposition/federation.ts'
+import { finishSteps } from '../../src/core/base/steps.ts'
 import { countTargets, selectTargets } from '../../src/web/api/prometheus/target-selection.ts'
 import type { Cancellation } from '../../src/core/base/cancel.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
@@ -188,6 +190,10 @@ export class FakeBackend implements ApiBackend {
         histograms: null,
         warnings: ['w'],
       }),
+    federate: async ({ format, ...query }, signal) => {
+      const found = await this.series.latest(query, signal)
+      return { values: [finishSteps(federationPartSteps(found, format, () => {}))], warnings: found.warnings }
+    },
     samples: (query) =>
       this.#ask('samples', query, [
         {

@@ -93,6 +93,7 @@ export const peerOperations = new Map<string, Operation<unknown, unknown>>(
     operations.labelValues,
     operations.series,
     operations.latest,
+    operations.federate,
     operations.lastFloats,
     operations.samples,
     operations.chunks,

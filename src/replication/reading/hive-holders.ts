@@ -51,7 +51,7 @@ import type { HiveView } from './hive-view.ts'
 import { ViewPoller } from './view-poller.ts'
 import type { OwnReplicas } from './replica-responder.ts'
 import { narrowIsolation } from './shard-isolation.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
+import { allSupport, type Capability } from '../../../protocols/bus/older-members.ts'
 import { PartialReads, type ReplicaKind } from './partial-reads.ts'
 import type { UnsentSpools } from './unsent-spools.ts'
 import { SettledLeaders } from './settled-leaders.ts'
@@ -164,6 +164,10 @@ export class HiveHolders implements SeriesHolders {
   holdsAll(): boolean {
     const { table, number } = this.#membership
     return table.rows.every(({ ready }) => ready.includes(number)) && this.#membership.slowPartOf(number) === undefined
+  }
+
+  supports(capability: Capability): boolean {
+    return allSupport(this.#membership.table, capability)
   }
 
   /**

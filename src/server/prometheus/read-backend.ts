@@ -65,6 +65,7 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     labelValues: (name, query, signal) => series().labelValues(name, query, signal),
     listed: (query, signal) => series().listed(query, signal),
     latest: (query, signal) => series().latest(query, signal),
+    federate: (query, signal) => series().federate(query, signal),
     samples: (query, signal) => series().samples(withStoredScope(query), signal),
     chunks: (query, signal) => series().chunks(withStoredScope(query), signal),
   }

@@ -1,4 +1,5 @@
 // Answers requests for series, labels and exemplars: sorts and limits what the sources return.
+import { federationPartSteps } from '../../../protocols/exposition/federation.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { takeSlices, type SliceClock } from '../../core/base/slices.ts'
 import { sortSteps, type Steps } from '../../core/base/steps.ts'
@@ -60,6 +61,16 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
     async latest(query, signal) {
       return { ...mergeLatest(await whole(signal, (read) => sourceOf(query).latest(query, read))), warnings: [] }
     },
+    federate: (query, signal) =>
+      found({ partialResponse: false }, signal, async (read) => {
+        const source = sourceOf(query)
+        const parts = await source.federate(query, read)
+        if (parts !== null) return parts
+
+        const samples = mergeLatest(await source.latest(query, read))
+        const reserve = (bytes: number): void => reservationOf(signal)?.reserve(bytes)
+        return [await inSlices(federationPartSteps(samples, query.format, reserve))]
+      }),
     async samples(query, signal) {
       const responses = await whole(signal, (read) => sourceOf(query).samples(query, read))
       return responses.flat().sort((a, b) => compareLabels(a.labels, b.labels))

@@ -7,12 +7,14 @@
 // whereas leaves (the parts of a query that read samples) run next to the data and return only results. So a wrapper
 // adds its samples in one of two ways. It can send them to the shards along with the leaves, as remote read does. Or it
 // can run the leaves itself and replace some steps of the shards' results, as the bucket does.
+import type { FederationPart } from '../../../protocols/exposition/federation.ts'
 import type { ReadQuery } from '../../../protocols/remote/read.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Span } from '../../core/base/span.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type {
+  FederationRequest,
   ListRequest,
   ListResponse,
   Operations,
@@ -77,6 +79,8 @@ export interface Queryable
   series(selection: ListSelection, read: Read): Promise<readonly Labels[]>
   /** Label names if `name` is null, or else the values of this label, in any order and possibly repeated. */
   labelTexts(name: string | null, selection: ListSelection, read: Read): Promise<readonly string[]>
+  /** The samples of `latest`, written by the storage workers. Null if the caller has to write them itself. */
+  federate(request: FederationRequest, read: Read): Promise<FederationPart[] | null>
   /** Counts series in each head. Throws UNAVAILABLE if a shard cannot be read. */
   cardinality(
     request: CardinalityRequest & Readonly<{ scope: CardinalityScope }>,

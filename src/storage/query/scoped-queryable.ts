@@ -34,6 +34,7 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
     series: (selection, read) => inner.series(scopeSelectors(selection), read),
     labelTexts: (name, selection, read) => inner.labelTexts(name, scopeSelectors(selection), read),
     latest: (request, read) => inner.latest(scopeSelectors(request), read),
+    federate: (request, read) => inner.federate(scopeSelectors(request), read),
     // A query without selectors has no exemplars
     exemplars: (request, read) =>
       request.matchers.length === 0 ? Promise.resolve([]) : inner.exemplars(scopeSelectors(request), read),

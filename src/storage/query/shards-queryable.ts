@@ -31,6 +31,8 @@ export function shardsQueryable({
 
   return {
     latest: (request, read) => readRange(operations.latest, request, read),
+    federate: async (request, read) =>
+      holders.supports?.('writtenFederation') === false ? null : readRange(operations.federate, request, read),
     lastFloats: (request, read) => readRange(operations.lastFloats, request, read),
     samples: (request, read) => readRange(operations.samples, request, read),
     chunks: (request, read) => readRange(operations.chunks, request, read),

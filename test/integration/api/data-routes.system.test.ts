@@ -2,7 +2,8 @@
 import { gzipSync } from 'node:zlib'
 import protobuf from 'protobufjs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { federationPieces } from '../../../src/web/api/prometheus/federate.ts'
+import { federationPartSteps, federationPieces } from '../../../protocols/exposition/federation.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
 import { plainReading, readTextEntries } from '../../../protocols/exposition/entries.ts'
 import { negotiate } from '../../../protocols/exposition/metric-format.ts'
 import { jaroWinkler, scorerOf, subsequenceScore } from '../../../src/web/api/prometheus/search-score.ts'
@@ -15,7 +16,12 @@ import { withExternal, withoutExternal } from '../../../protocols/remote/read.ts
 import { fakeNowMs, startRig, type Rig } from '../../support/fake-api-backend.ts'
 import { compressed, encodeV1, encodeV2 } from '../../support/remote-write.ts'
 
-const writeFederation = (...given) => Buffer.concat([...federationPieces(...given)])
+function writeFederation(found, external, { kind, escaping }, onNameless) {
+  const format = { kind, escaping, external }
+  const part = finishSteps(federationPartSteps(found, format, () => {}))
+  for (const labels of part.nameless) onNameless(labels)
+  return Buffer.concat([...federationPieces([part], format)])
+}
 
 let rig: Rig
 beforeAll(async () => {

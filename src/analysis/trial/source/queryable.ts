@@ -116,6 +116,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
     chunks: async (request, read) => [
       joinChunks(await readPast(request, read.signal), (await own.chunks(request, read)).flat()),
     ],
+    federate: async (request, read) => (request.endMs > untilMs ? own.federate(request, read) : null),
     async latest(request, read) {
       if (request.endMs > untilMs) return own.latest(request, read)
       const found = await Promise.all(

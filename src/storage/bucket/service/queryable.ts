@@ -32,6 +32,7 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
   return {
     // Federation and the restoring of alerts read the newest samples, and must not depend on the bucket
     latest: (request, read) => inner.latest(request, read),
+    federate: (request, read) => inner.federate(request, read),
     lastFloats: (request, read) => inner.lastFloats(request, read),
     // These describe the heads, and blocks have no exemplars
     exemplars: (request, read) => inner.exemplars(request, read),

@@ -51,6 +51,7 @@ const rangeOperations = new Set([
   'series',
   'listed',
   'latest',
+  'federate',
   'lastFloats',
   'samples',
   'chunks',

@@ -11,6 +11,8 @@ import type { CopiedFile, MapsIn } from '../../../../protocols/bus/peer-message.
 import type { ReplicaSize } from '../../../../protocols/bus/heartbeat.ts'
 import type { HiddenAppends, ShardProgress } from '../../../../protocols/bus/append-report.ts'
 import type { Base } from '../../../../protocols/bus/peer-responses.ts'
+import type { Capability } from '../../../../protocols/bus/older-members.ts'
+import type { FederationFormat, FederationPart } from '../../../../protocols/exposition/federation.ts'
 import type { LastSamples } from '../../../alerting/rules/querying.ts'
 import type { WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
 import type { Exemplar } from '../../tsdb/head/exemplars.ts'
@@ -72,6 +74,7 @@ export type LatestResponse = Readonly<{
   values: Float64Array
   histograms: readonly (Histogram | null)[] | null
 }>
+export type FederationRequest = SelectRequest & Readonly<{ format: FederationFormat }>
 export type RangeRequest = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
 /** The request fails with TOO_LARGE if more than `samplesMax` samples match. Infinity means no limit. */
 export type SamplesRequest = RangeRequest & Readonly<{ samplesMax: number }>
@@ -135,6 +138,8 @@ export interface SeriesHolders {
   ): Promise<A[]>
   /** In a hive: whether this node has an in-sync replica of every shard. */
   holdsAll?(): boolean
+  /** In a hive: whether all members have a capability. */
+  supports?(capability: Capability): boolean
   /** In a hive: waits until this node alone can answer a query. Resolves with null if that is in doubt. */
   prepareLocal?(visibility: Visibility): Promise<LocalRead | null>
   /**
@@ -175,6 +180,8 @@ export const operations = {
   listed: operation<ListRequest, ListResponse>('listed'),
   /** The newest sample of each series in the range, unless the series has ended. */
   latest: operation<SelectRequest, LatestResponse>('latest'),
+  /** The samples of `latest`, written for /federate. */
+  federate: operation<FederationRequest, FederationPart>('federate'),
   /** The newest float of each series in the range, even if it is a staleness marker. */
   lastFloats: operation<RangeRequest, LastSamples>('lastFloats'),
   samples: operation<SamplesRequest, readonly SeriesColumns[]>('samples'),

@@ -1,5 +1,6 @@
 // Reads the newest sample of each series, for /federate. That may be all series of the head, so it pauses for other
 // requests.
+import { type FederationPart, federationPartSteps } from '../../../../protocols/exposition/federation.ts'
 import type { MemoryAccount } from '../../../core/base/query-memory/account.ts'
 import { copiedBytes, labelSetBytes } from '../../../core/base/query-memory/estimate.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -8,7 +9,7 @@ import { labelsKey, type Labels } from '../../../core/model/labels.ts'
 import { SampleColumns, type SeriesSource } from '../../../core/model/samples.ts'
 import { isStale, isStaleAt } from '../../../core/model/staleness.ts'
 import { storedSeries } from './readable-series.ts'
-import type { LatestResponse, SelectRequest } from '../shared/operations.ts'
+import type { FederationRequest, LatestResponse, SelectRequest } from '../shared/operations.ts'
 import type { RequestContext, WorkerResponse, WorkerState } from './state.ts'
 
 export function* latestOf(
@@ -16,11 +17,35 @@ export function* latestOf(
   request: SelectRequest,
   context: RequestContext,
 ): Steps<WorkerResponse<LatestResponse>> {
+  const body = yield* readLatest(state, request, context)
+  // The main thread gets a copy
+  context.memory.reserve(copiedBytes(body))
+  return { body }
+}
+
+/** Smaller buffers are cheaper to copy than to transfer. */
+const transferredBytesMin = 16 << 10
+
+export function* federationOf(
+  state: WorkerState,
+  request: FederationRequest,
+  context: RequestContext,
+): Steps<WorkerResponse<FederationPart>> {
+  const samples = yield* readLatest(state, request, context)
+  const writing = federationPartSteps(samples, request.format, (bytes) => context.memory.reserve(bytes))
+  let step = writing.next()
+  for (; step.done !== true; step = writing.next()) if (context.pause(() => {})) yield
+
+  const buffers = step.value.runs.map(({ bytes }) => bytes.buffer as ArrayBuffer)
+  return { body: step.value, transfer: buffers.filter(({ byteLength }) => byteLength >= transferredBytesMin) }
+}
+
+function* readLatest(state: WorkerState, request: SelectRequest, context: RequestContext): Steps<LatestResponse> {
   const { shards, memory } = context
   const view = state.head.views.open()
   try {
     const source = storedSeries(state, { view, shards })
-    return { body: yield* latest(source, request, memory, () => context.pause(() => view.freeze())) }
+    return yield* latest(source, request, memory, () => context.pause(() => view.freeze()))
   } finally {
     view.close()
   }
@@ -48,19 +73,20 @@ function* latest(
       memory.reserve(bytes)
       setBytes += bytes
     }
-    const set = source.select({ matchers: selector, startMs, endMs, reserve })
+    const set = source.select({ matchers: selector, startMs, endMs, newestOnly: true, reserve })
     for (let i = 0; i < set.length && (limit === 0 || labels.length < limit); i++) {
       if ((i & 255) === 255 && pause()) yield
       set.read(i, columns)
       const last = columns.length - 1
       if (last < 0 || isStaleAt(columns.bits, last)) continue
       const own = set.labels(i)
-      const key = labelsKey(own)
-      if (seen.has(key)) continue
+      // The series of one selector are distinct
+      const key = matchers.length > 1 ? labelsKey(own) : null
+      if (key !== null && seen.has(key)) continue
       const histogram = columns.histograms?.[last] ?? null
       if (histogram !== null && isStale(histogram.sum)) continue
-      memory.reserve(labelSetBytes(own) + key.length + copiedBytes(own) + 2 * copiedBytes(histogram))
-      seen.add(key)
+      memory.reserve(labelSetBytes(own) + (key?.length ?? 0) + copiedBytes(histogram))
+      if (key !== null) seen.add(key)
       labels.push(own)
       times.push(columns.times[last]!)
       values.push(columns.values[last]!)

@@ -102,6 +102,7 @@ function scopedSeries(series: SeriesBackend, { matchers: scope }: Scope): Series
     labelValues: (name, query, signal) => series.labelValues(name, list(query), signal),
     listed: (query, signal) => series.listed(list(query), signal),
     latest: (query, signal) => series.latest(list(query), signal),
+    federate: (query, signal) => series.federate(list(query), signal),
     samples: (query, signal) => series.samples({ ...query, scope }, signal),
     chunks: (query, signal) => series.chunks({ ...query, scope }, signal),
   }

@@ -1,4 +1,5 @@
 // /api/v1: labels and series.
+import type { FederationFormat, FederationPart } from '../../../../protocols/exposition/federation.ts'
 import { unescapeName } from '../../../../protocols/exposition/names.ts'
 import type { ChunkedSeries } from '../../../../protocols/remote/read-chunks.ts'
 import type { ReadQuery } from '../../../../protocols/remote/read.ts'
@@ -55,6 +56,8 @@ export type SeriesQuery = Scoped &
 /** A request for label names, for values of the label `name`, or for label sets. */
 export type ListQuery = SeriesQuery & Readonly<{ kind: 'labelNames' | 'labelValues' | 'series'; name: string }>
 
+export type FederationQuery = SeriesQuery & Readonly<{ format: FederationFormat }>
+
 export interface SeriesBackend extends ReadMemory {
   /** Sorted. */
   labelNames(query: SeriesQuery, signal: Cancellation): Promise<Found<string>>
@@ -64,6 +67,8 @@ export interface SeriesBackend extends ReadMemory {
   listed(query: ListQuery, signal: Cancellation): Promise<QueryResponse>
   /** The newest sample of every series in the range, without stale series. */
   latest(query: SeriesQuery, signal: Cancellation): Promise<LatestSamples>
+  /** The samples of `latest`, written for /federate. */
+  federate(query: FederationQuery, signal: Cancellation): Promise<Found<FederationPart>>
   /**
    * Raw samples for remote read, with series sorted by labels and samples by time.
    * Throws TOO_LARGE if there are more than `samplesMax` samples.
