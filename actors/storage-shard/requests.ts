@@ -12,7 +12,7 @@ import { ChunkStore } from '../../src/storage/tsdb/head/chunk-store.ts'
 import { smallest } from '../../src/core/base/extremes.ts'
 import { limitUsage } from '../../src/storage/shards/worker/limit-usage.ts'
 import type { Handlers, RequestContext, RequestHandler, WorkerState } from '../../src/storage/shards/worker/state.ts'
-import { compareLabels, compareText, type Labels } from '../../src/core/model/labels.ts'
+import { compareLabels, compareText, type Labels, sortedUnion } from '../../src/core/model/labels.ts'
 import { packLabels } from '../../src/core/model/packed-labels.ts'
 import { compileMatchers, type CompiledMatcher } from '../../src/core/model/matching.ts'
 import { SampleColumns, type SeriesSource } from '../../src/core/model/samples.ts'
@@ -123,26 +123,25 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   const source = ({ shards }: RequestContext): SeriesSource => storedSeries(state, { shards })
   const compiled = ({ matchers }: SelectRequest): CompiledMatcher[][] => matchers.map(compileMatchers)
 
-  const names = (request: SelectRequest): string[] => {
-    const found = labelNames(head, compiled(request), request.startMs, request.endMs)
-    for (const one of hinted.heads()) {
-      for (const name of labelNames(one, compiled(request), request.startMs, request.endMs)) found.add(name)
-    }
-    for (const name of blocks.labelNames(compiled(request), request.startMs, request.endMs)) found.add(name)
-    return [...found].sort(compareText)
+  const names = (request: SelectRequest): readonly string[] => {
+    const { startMs, endMs } = request
+    const selectors = compiled(request)
+    let found = blocks.labelNames(selectors, startMs, endMs)
+    for (const one of [head, ...hinted.heads()])
+      found = sortedUnion(found, [...labelNames(one, selectors, startMs, endMs)].sort(compareText))
+    return found
   }
 
-  const values = (request: SelectRequest & { name: string }, memory: MemoryAccount): string[] => {
+  const values = (request: SelectRequest & { name: string }, memory: MemoryAccount): readonly string[] => {
     const { name, startMs, endMs } = request
-    const found = new Set<string>()
+    const selectors = compiled(request)
     const reserveValues = peakReserver((count) => memory.reserve(count * labelValueBytes))
-    const add = (list: Iterable<string>): void => {
-      for (const value of list) reserveValues(found.add(value).size)
+    let found = blocks.labelValues(name, selectors, startMs, endMs, reserveValues)
+    for (const one of [head, ...hinted.heads()]) {
+      found = sortedUnion(found, labelValues(one, name, selectors, startMs, endMs, reserveValues).sort(compareText))
+      reserveValues(found.length)
     }
-    for (const one of [head, ...hinted.heads()])
-      add(labelValues(one, name, compiled(request), startMs, endMs, reserveValues))
-    add(blocks.labelValues(name, compiled(request), startMs, endMs, reserveValues))
-    return [...found].sort(compareText)
+    return found
   }
 
   const series = (request: SelectRequest, memory: MemoryAccount): Labels[] => {
@@ -219,7 +218,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
 }
 
 /** Keeps one element more than the limit, so that the caller can tell that the list is truncated. 0 is no limit. */
-function limited<T>(list: T[], limit: number): T[] {
+function limited<T>(list: readonly T[], limit: number): readonly T[] {
   return limit > 0 && list.length > limit + 1 ? list.slice(0, limit + 1) : list
 }
 

@@ -1,8 +1,8 @@
 // Stores distinct label sets as ids in one column. They are compared as numbers, so a million label sets need no
 // strings of their own.
 import { growTo } from '../base/grow-column.ts'
-import type { IdList, LabelIds } from './label-ids.ts'
-import type { Labels } from './labels.ts'
+import { IdList, LabelIds } from './label-ids.ts'
+import { type Labels, labelValue } from './labels.ts'
 
 export class LabelSets {
   /** Number of sets, which are numbered from 0. */
@@ -92,6 +92,63 @@ export class LabelSets {
   #rehash(size: number): void {
     this.#table = new Uint32Array(size)
     for (let set = 0; set < this.count; set++) this.#place(set)
+  }
+}
+
+/**
+ * Numbers label sets from 0, in the order in which they first appear. Unlike a Map with `labelsKey`, it makes no string
+ * for each set.
+ */
+export class LabelSetNumbers {
+  readonly #ids = new LabelIds()
+  readonly #sets = new LabelSets(this.#ids)
+  readonly #list = new IdList()
+  /** The texts of the ids in `#list`. Consecutive series share most of theirs, which then need no lookup. */
+  readonly #texts: string[] = []
+  readonly #reserve: ((bytes: number) => void) | undefined
+  #reservedBytes = 0
+
+  /** @param reserve gets the memory that each new set adds, and may throw. */
+  constructor(reserve?: (bytes: number) => void) {
+    this.#reserve = reserve
+  }
+
+  get count(): number {
+    return this.#sets.count
+  }
+
+  of(labels: Labels): number {
+    this.#list.length = 0
+    for (let i = 0; i < labels.length; i++) this.#push(labels[i]!)
+    return this.#number()
+  }
+
+  /** Numbers only the values of some labels. An instance must use either `of`, or this with always the same names. */
+  ofValues(labels: Labels, names: readonly string[]): number {
+    this.#list.length = 0
+    for (let i = 0; i < names.length; i++) this.#push(labelValue(labels, names[i]!))
+    return this.#number()
+  }
+
+  #push(text: string): void {
+    const list = this.#list
+    const at = list.length
+    if (at < this.#texts.length && this.#texts[at] === text) list.length++
+    else {
+      this.#texts[at] = text
+      list.push(this.#ids.of(text))
+    }
+  }
+
+  #number(): number {
+    const countBefore = this.#sets.count
+    const number = this.#sets.add(this.#list)
+    if (number === countBefore && this.#reserve !== undefined) {
+      const bytes = this.#ids.sizeBytes + this.#sets.sizeBytes
+      this.#reserve(bytes - this.#reservedBytes)
+      this.#reservedBytes = bytes
+    }
+    return number
   }
 }
 

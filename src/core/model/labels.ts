@@ -28,6 +28,19 @@ export function compareText(a: string, b: string): number {
   return a.length - b.length
 }
 
+/** Merges two lists of distinct texts that are sorted by `compareText`. The result may be one of them. */
+export function sortedUnion(a: readonly string[], b: readonly string[]): readonly string[] {
+  if (a.length === 0 || b.length === 0) return a.length === 0 ? b : a
+  const out: string[] = []
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
+    const order = i === a.length ? 1 : j === b.length ? -1 : compareText(a[i]!, b[j]!)
+    out.push(order <= 0 ? a[i]! : b[j]!)
+    if (order <= 0) i++
+    if (order >= 0) j++
+  }
+  return out
+}
+
 /**
  * Makes labels from pairs in any order. Pairs with empty values are dropped. If a name occurs several times, the last
  * pair wins.

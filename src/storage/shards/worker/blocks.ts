@@ -18,6 +18,7 @@ import { utf8Text } from '../../../core/base/bytes.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../tsdb/block/directory.ts'
+import { namesInBlocks, valuesInBlocks } from '../../tsdb/block/label-lists.ts'
 import {
   encodeMeta,
   isDense,
@@ -415,43 +416,38 @@ export class WorkerBlocks {
     this.#changed()
   }
 
-  *labelNames(selectors: Selectors, startMs: number, endMs: number): Iterable<string> {
-    for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) yield* block.labelNames(matchers)
+  /** Sorted and distinct. */
+  labelNames(selectors: Selectors, startMs: number, endMs: number): readonly string[] {
+    return namesInBlocks({ blocks: this.#listed(startMs, endMs), selectors })
   }
 
-  /**
-   * Reads one block at a time.
-   * @param onCount gets the number of a block's values before they are read, if it is known. It may throw.
-   */
-  *labelValues(
+  /** Sorted and distinct. @param onCount as for `valuesInBlocks`. */
+  labelValues(
     name: string,
     selectors: Selectors,
     startMs: number,
     endMs: number,
     onCount?: (values: number) => void,
-  ): Iterable<string> {
-    for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) {
-      if (matchers.length === 0 && !block.isDamaged) onCount?.(block.index.table.valueCount(name))
-      yield* block.labelValues(name, matchers)
-    }
+  ): readonly string[] {
+    return valuesInBlocks(name, { blocks: this.#listed(startMs, endMs), selectors }, onCount)
   }
 
   selectEach(selectors: Selectors, startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
-    for (const [block, matchers] of this.#listed(selectors, startMs, endMs))
-      use(block.selectCompiled(matchers, startMs, endMs))
+    for (const block of this.#listed(startMs, endMs))
+      for (const matchers of selectors.length === 0 ? [[]] : selectors)
+        use(block.selectCompiled(matchers, startMs, endMs))
   }
 
-  /** Each block in the range with each selector. */
-  *#listed(selectors: Selectors, startMs: number, endMs: number): Iterable<[BlockReader, readonly CompiledMatcher[]]> {
+  /** The blocks that lists of labels and series read for a range. */
+  #listed(startMs: number, endMs: number): BlockReader[] {
     // In a hive, shard 0 may have imported a foreign block that other shards still read.
     const isListed = (block: BlockReader): boolean =>
       isForeign(block.meta) && this.#setup.hive !== undefined
         ? this.#readersOf(block).length > 0
         : this.#shards.has(shardOf(block.meta))
-    for (const block of [...this.all(), ...(this.#hinted?.blocks() ?? [])]) {
-      if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
-      for (const matchers of selectors.length === 0 ? [[]] : selectors) yield [block, matchers]
-    }
+    return [...this.all(), ...(this.#hinted?.blocks() ?? [])].filter(
+      (block) => endMs >= block.meta.minTime && startMs < block.meta.maxTime && isListed(block),
+    )
   }
 
   /** meta.json of every block, oldest first. @param shards as for `parts`. */

@@ -1,7 +1,8 @@
 // Collects the label sets for /api/v1/series from heads and blocks, without duplicates, and reserves their memory.
 import type { MemoryAccount } from '../../../core/base/query-memory/account.ts'
 import { labelSetBytes } from '../../../core/base/query-memory/estimate.ts'
-import { compareLabels, labelsKey, type Labels } from '../../../core/model/labels.ts'
+import { LabelSetNumbers } from '../../../core/model/label-sets.ts'
+import { compareLabels, type Labels } from '../../../core/model/labels.ts'
 import type { SeriesSet } from '../../../core/model/samples.ts'
 
 /**
@@ -13,7 +14,8 @@ const sortedMax = 20_000
 export class SeriesList {
   readonly #memory: MemoryAccount
   readonly #seriesMax: number
-  readonly #found = new Map<string, Labels>()
+  readonly #numbers = new LabelSetNumbers()
+  readonly #found: Labels[] = []
 
   /** @param limit the number of series that the response shows; 0 for all. */
   constructor(memory: MemoryAccount, limit: number, inAnyOrder = false) {
@@ -23,20 +25,19 @@ export class SeriesList {
 
   add(set: Pick<SeriesSet, 'length' | 'labels'>): void {
     const found = this.#found
-    for (let i = 0; i < set.length && found.size < this.#seriesMax; i++) {
+    for (let i = 0; i < set.length && found.length < this.#seriesMax; i++) {
       const labels = set.labels(i)
-      const key = labelsKey(labels)
-      if (found.has(key)) continue
-      const bytes = labelSetBytes(labels) + key.length
+      if (this.#numbers.of(labels) < found.length) continue
+      const bytes = labelSetBytes(labels) + labels.reduce((sum, text) => sum + text.length + 1, 0)
       // Estimating from the first series makes a request that is too large fail at once, and tells how much memory it
       // needs in all.
-      if (found.size === 0) this.#memory.expect(bytes * Math.min(set.length, this.#seriesMax))
+      if (found.length === 0) this.#memory.expect(bytes * Math.min(set.length, this.#seriesMax))
       this.#memory.reserve(bytes)
-      found.set(key, labels)
+      found.push(labels)
     }
   }
 
   sorted(): Labels[] {
-    return [...this.#found.values()].sort(compareLabels)
+    return this.#found.toSorted(compareLabels)
   }
 }

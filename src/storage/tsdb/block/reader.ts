@@ -37,7 +37,11 @@ import { readTombstones, type Tombstones, writeTombstones } from './tombstones.t
 /** Shorter windows hardly ever contain a whole chunk. */
 const summarizedMsMin = 3_600_000
 
+let opened = 0
+
 export class BlockReader implements SeriesSource {
+  /** Unique within the thread, for keys of caches. A block that is opened again gets a new one. */
+  readonly id = opened++
   readonly path: string
   readonly index: IndexReader
   readonly chunks: ChunkSegmentsReader
@@ -203,7 +207,7 @@ export class BlockReader implements SeriesSource {
   #labelNames(matchers: readonly Matcher[]): string[] {
     if (matchers.length === 0) return this.index.table.names()
     const symbols = new Set<number>()
-    for (const ref of selectPostings(this.index, compileMatchers(matchers))) {
+    for (const ref of this.#matching(matchers)) {
       this.index.seriesLabels(ref, entry)
       for (let k = 0; k < entry.labelCount * 2; k += 2) symbols.add(entry.symbols[k]!)
     }
@@ -227,7 +231,12 @@ export class BlockReader implements SeriesSource {
       return this.index.version === 1 ? out.sort().slice(0, most) : out
     }
     if (this.index.table.valueCount(name) === 0) return []
-    return valuesOfSeries(this.index, name, selectPostings(this.index, compileMatchers(matchers))).slice(0, most)
+    return valuesOfSeries(this.index, name, this.#matching(matchers)).slice(0, most)
+  }
+
+  /** The series that pass the matchers. The result must not be changed. */
+  #matching(matchers: readonly Matcher[]): Uint32Array {
+    return this.#postings.select(compileMatchers(matchers)).refs
   }
 
   /** Chunks of a series that overlap the closed range and are not completely deleted, as they are on disk. */

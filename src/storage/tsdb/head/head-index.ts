@@ -117,6 +117,15 @@ export abstract class HeadIndex {
     return trimmed(out)
   }
 
+  /** The id of a series' pair with this name; −1 if it has none. */
+  pairWithName(series: number, nameId: number): number {
+    const page = this.labelLists.page(series)
+    const start = this.labelLists.start(series)
+    const end = start + page[start]!
+    for (let at = start + 1; at <= end; at++) if (this.pairs.nameId(page[at]!) === nameId) return page[at]!
+    return -1
+  }
+
   /** Pair ids of a series, sorted by name, as a view. */
   pairsOf(series: number): Uint32Array {
     const page = this.labelLists.page(series)

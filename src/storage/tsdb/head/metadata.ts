@@ -59,16 +59,33 @@ export function labelNames(
       if (head.pairs.pairsOf(name).some((pair) => head.postings.count(pair) > 0)) names.add(name)
     return names
   }
-  const ids = new Set<number>()
-  for (const series of seriesInRange(head, selectors, startMs, endMs)) {
-    for (const pair of head.pairsOf(series)) {
-      const id = head.pairs.nameId(pair)
-      if (ids.has(id)) continue
-      ids.add(id)
-      names.add(head.pairs.name(pair))
+  const { pairs, labelLists } = head
+  const isFound = new Uint8Array(pairs.nameCount)
+  eachSeries(head, selectors, (series) => {
+    // A series' list has its length, followed by the ids of its label pairs
+    const page = labelLists.page(series)
+    const start = labelLists.start(series)
+    for (let at = start + page[start]!; at > start; at--) {
+      const nameId = pairs.nameId(page[at]!)
+      if (isFound[nameId] === 1) continue
+      if (!overlaps(head, series, startMs, endMs)) break
+      isFound[nameId] = 1
+      names.add(pairs.name(page[at]!))
     }
-  }
+  })
   return names
+}
+
+/** Visits the series of each selector, whatever their times, and possibly more than once. */
+function eachSeries(
+  head: Head,
+  selectors: readonly (readonly CompiledMatcher[])[],
+  visit: (series: number) => void,
+): void {
+  for (const matchers of selectors) {
+    const { series } = knownSelections(head).find(matchers, true)
+    for (let i = 0; i < series.length; i++) visit(series[i]!)
+  }
 }
 
 /** @param onCount gets the number of values before their strings are made, and may throw. */
@@ -87,13 +104,13 @@ export function labelValues(
   else {
     const nameId = pairs.findName(name)
     const isFound = new Uint8Array(pairs.count)
-    for (const series of seriesInRange(head, selectors, startMs, endMs)) {
-      for (const pair of head.pairsOf(series)) {
-        if (pairs.nameId(pair) !== nameId || isFound[pair] === 1) continue
-        isFound[pair] = 1
-        found.push(pair)
-      }
-    }
+    eachSeries(head, selectors, (series) => {
+      const pair = head.pairWithName(series, nameId)
+      // The times of a series are looked at only if its value is new
+      if (pair === -1 || isFound[pair] === 1 || !overlaps(head, series, startMs, endMs)) return
+      isFound[pair] = 1
+      found.push(pair)
+    })
   }
   onCount?.(found.length)
   return found.map((pair) => pairs.value(pair))

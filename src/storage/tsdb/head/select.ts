@@ -66,19 +66,10 @@ function seriesWith(
   outer: for (let i = 0; i < found.length; i++) {
     const series = found[i]!
     if (shards !== null && shards[head.shards[series]!] !== 1) continue
-    if (tests.length > 0) {
-      const pairs = head.pairsOf(series)
-      for (const test of tests) {
-        let passes = test.absent
-        for (let k = 0; k < pairs.length; k++) {
-          const pair = pairs[k]!
-          if (head.pairs.nameId(pair) === test.nameId) {
-            passes = test.passes[pair] === 1
-            break
-          }
-        }
-        if (!passes) continue outer
-      }
+    for (const test of tests) {
+      const pair = head.pairWithName(series, test.nameId)
+      const passes = pair === -1 ? test.absent : test.passes[pair] === 1
+      if (!passes) continue outer
     }
     found[n++] = series
   }

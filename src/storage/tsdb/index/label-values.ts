@@ -12,8 +12,7 @@ export function valuesOfSeries(index: IndexReader, name: string, series: Uint32A
   // The table of version 1 is not sorted
   if (index.version === 1 || !hasShortLists(index, name, series.length)) return valuesInEntries(index, name, series)
   const out: string[] = []
-  for (const [value, offset] of index.table.values(name))
-    if (intersects(index.postings(offset), series)) out.push(value)
+  for (const [value, offset] of index.table.values(name)) if (index.postingsContainAny(offset, series)) out.push(value)
   return out
 }
 
@@ -38,20 +37,4 @@ function valuesInEntries(index: IndexReader, name: string, series: Uint32Array):
     }
   }
   return index.symbols.sortedTexts(found)
-}
-
-/** Whether two ascending lists have a number in common. Searches the longer one, which may be much longer. */
-function intersects(a: Uint32Array, b: Uint32Array): boolean {
-  if (a.length > b.length) return intersects(b, a)
-  let low = 0
-  for (const wanted of a) {
-    for (let high = b.length; low < high;) {
-      const middle = (low + high) >>> 1
-      if (b[middle]! < wanted) low = middle + 1
-      else high = middle
-    }
-    if (low === b.length) return false
-    if (b[low] === wanted) return true
-  }
-  return false
 }

@@ -111,21 +111,33 @@ export class IndexReader {
     return out
   }
 
-  /** Intersects a few ascending series with a posting list, by binary searches instead of decoding the list. */
+  /** Those of the ascending series that are in a posting list, which is searched instead of decoded. */
   postingsAmong(offset: number, series: Uint32Array): Uint32Array {
     const { view, at, remaining } = this.#listAt(offset)
-    const count = remaining >>> 2
-    const found: number[] = []
-    let low = 0
-    for (const ref of series) {
-      for (let high = count; low < high;) {
-        const middle = (low + high) >>> 1
-        if (view.getUint32(at + middle * 4) < ref) low = middle + 1
-        else high = middle
-      }
-      if (low < count && view.getUint32(at + low * 4) === ref) found.push(ref)
+    const end = at + remaining
+    const found = new Uint32Array(Math.min(series.length, remaining / 4))
+    let count = 0
+    let position = at
+    for (let i = 0; i < series.length; i++) {
+      position = seekPosting(view, position, end, series[i]!)
+      if (position === end) break
+      if (view.getUint32(position) === series[i]) found[count++] = series[i]!
     }
-    return found.length === series.length ? series : new Uint32Array(found)
+    return count === found.length ? found : found.subarray(0, count)
+  }
+
+  /** Whether a posting list has any of the ascending series. Each list skips ahead to the next entry of the other. */
+  postingsContainAny(offset: number, series: Uint32Array): boolean {
+    const { view, at, remaining } = this.#listAt(offset)
+    const end = at + remaining
+    for (let i = 0, position = at; i < series.length;) {
+      position = seekPosting(view, position, end, series[i]!)
+      if (position === end) return false
+      const ref = view.getUint32(position)
+      if (ref === series[i]) return true
+      i = firstAtLeast(series, i, ref)
+    }
+    return false
   }
 
   /** Checks a posting list, and sets the cursor to its series. */
@@ -241,4 +253,34 @@ export class IndexReader {
     ) as [number, number, number, number, number, number]
     return { symbols, series, labelIndices, labelIndicesTable, postings, postingsTable }
   }
+}
+
+/**
+ * The position of the first entry in [from, end) that is at least `ref`; `end` if there is none. The strides double
+ * until they pass it, so a near entry takes few reads.
+ */
+function seekPosting(view: DataView, from: number, end: number, ref: number): number {
+  let low = from
+  let high = from
+  for (let stride = 4; high < end && view.getUint32(high) < ref; stride *= 2) {
+    low = high + 4
+    high = Math.min(end, high + stride)
+  }
+  while (low < high) {
+    const middle = low + ((high - low) >>> 3) * 4
+    if (view.getUint32(middle) < ref) low = middle + 4
+    else high = middle
+  }
+  return low
+}
+
+/** The index of the first of the ascending series from `from` on that is at least `ref`, or else their number. */
+function firstAtLeast(series: Uint32Array, from: number, ref: number): number {
+  let low = from
+  for (let high = series.length; low < high;) {
+    const middle = (low + high) >>> 1
+    if (series[middle]! < ref) low = middle + 1
+    else high = middle
+  }
+  return low
 }

@@ -9,8 +9,6 @@ import { type IndexReader, SeriesEntry } from './reader.ts'
 
 /** Reading a series costs about as much as reading this many values or posting entries. */
 const entriesPerSeries = 8
-/** Searching a posting list for so many series costs about as much as allocating a copy of it. */
-export const searchedSeriesMax = 64
 
 /**
  * References of the series that pass all matchers, ascending. Uses posting lists, and reads series only if that is
@@ -127,7 +125,7 @@ function union(index: IndexReader, offsets: readonly number[]): Uint32Array {
 
 /** The series that are in one of these posting lists. */
 function within(index: IndexReader, series: Uint32Array, offsets: readonly number[]): Uint32Array {
-  if (offsets.length === 1 && series.length <= searchedSeriesMax) return index.postingsAmong(offsets[0]!, series)
+  if (offsets.length === 1) return index.postingsAmong(offsets[0]!, series)
   const others = union(index, offsets)
   const out = new Uint32Array(Math.min(series.length, others.length))
   return out.subarray(0, intersect(series, others, out))

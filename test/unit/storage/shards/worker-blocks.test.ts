@@ -196,10 +196,17 @@ it('lists labels of the blocks that a range meets', () => {
 
 it('announces the label values of one block at a time, so that a list stops when its memory is used up', () => {
   const { blocks } = worker([0], [['early', 0, 0], ['late', 0, 5]]) // prettier-ignore
-  const events = []
-  for (const value of blocks.labelValues('__name__', [], 0, 9 * range, (count) => events.push(count)))
-    events.push(value)
-  expect(events).toEqual([1, 'early', 1, 'late'])
+  const counts = []
+  const list = (onCount) => blocks.labelValues('__name__', [], 0, 9 * range, onCount)
+  const refuse = (count) => {
+    counts.push(count)
+    throw new Error('no memory')
+  }
+  expect(() => list(refuse)).toThrow('no memory')
+  expect(counts.splice(0)).toEqual([1])
+  // Before each block its own values, and after it those of all blocks so far
+  expect(list((count) => counts.push(count))).toEqual(['early', 'late'])
+  expect(counts).toEqual([1, 1, 1, 2])
 })
 
 it('merges blocks, but never one that lacks a deletion', async () => {

@@ -12,7 +12,6 @@ import { BlockReader } from '../../../../src/storage/tsdb/block/reader.ts'
 import { ChunkStore } from '../../../../src/storage/tsdb/head/chunk-store.ts'
 import { Head } from '../../../../src/storage/tsdb/head/head.ts'
 import { knownPostingsMax } from '../../../../src/storage/tsdb/index/known-postings.ts'
-import { searchedSeriesMax } from '../../../../src/storage/tsdb/index/select.ts'
 import { mergedSource } from '../../../../src/storage/tsdb/query/merged-source.ts'
 import { seriesUnion } from '../../../../src/storage/tsdb/query/series-union.ts'
 import { readAll, writeBlock } from '../../../support/tsdb/blocks.ts'
@@ -105,22 +104,19 @@ function blockWith(labelSets) {
   return BlockReader.open(disk, new PageCache(1 << 20), `/data/${writeBlock(disk, '/data', rows).ulid}`)
 }
 
-it.each([1, searchedSeriesMax, searchedSeriesMax + 1])(
-  'a list of %i series is intersected with a longer one',
-  (count) => {
-    const block = blockWith(range(200).map((n) => ({ a: `${1_000 + n}`, few: `${n >= 200 - count}`, odd: `${n % 2}` })))
-    for (const odd of [0, 1]) {
-      const set = block.select({
-        matchers: [{ name: 'few', kind: '=~', value: 'true' }, equals('odd', `${odd}`)],
-        startMs: 0,
-        endMs: 0,
-      })
-      expect(range(set.length).map((i) => set.labels(i)[1] - 1_000)).toEqual(
-        range(200).filter((n) => n >= 200 - count && n % 2 === odd),
-      )
-    }
-  },
-)
+it.each([1, 2, 64, 65, 100])('a list of %i series is intersected with a longer one', (count) => {
+  const block = blockWith(range(200).map((n) => ({ a: `${1_000 + n}`, few: `${n >= 200 - count}`, odd: `${n % 2}` })))
+  for (const odd of [0, 1]) {
+    const set = block.select({
+      matchers: [{ name: 'few', kind: '=~', value: 'true' }, equals('odd', `${odd}`)],
+      startMs: 0,
+      endMs: 0,
+    })
+    expect(range(set.length).map((i) => set.labels(i)[1] - 1_000)).toEqual(
+      range(200).filter((n) => n >= 200 - count && n % 2 === odd),
+    )
+  }
+})
 
 it('a selector finds its series although another query runs while it tests a pattern', () => {
   const block = blockWith(range(20).map((n) => ({ __name__: `m${n}`, a: `${n}x`, b: `${n}x` })))

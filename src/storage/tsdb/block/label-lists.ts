@@ -1,0 +1,67 @@
+// Lists the label names or values of several blocks. Every variable of a dashboard requests such a list, each shard has
+// its own blocks, and most of these have the same texts. Blocks never change, so the merged list is cached.
+import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
+import { compareText } from '../../../core/model/labels.ts'
+import { matchersKey } from '../../../core/model/matcher.ts'
+import type { CompiledMatcher } from '../../../core/model/matching.ts'
+import type { BlockReader } from './reader.ts'
+
+/** No selectors: all series of the blocks. */
+export type ListedSeries = Readonly<{
+  blocks: readonly BlockReader[]
+  selectors: readonly (readonly CompiledMatcher[])[]
+}>
+
+const knownLists = new Map<string, readonly string[]>()
+/** Memory of a text in a list, besides its characters. */
+const textBytes = 32
+
+/** Sorted and distinct. */
+export function namesInBlocks(series: ListedSeries): readonly string[] {
+  return mergedList(null, series, (block, matchers) => block.labelNames(matchers))
+}
+
+/**
+ * Sorted and distinct.
+ * @param onCount gets the number of a block's values before they are read, if it is known, and the number of all values
+ * so far after each block. It may throw.
+ */
+export function valuesInBlocks(
+  name: string,
+  series: ListedSeries,
+  onCount?: (values: number) => void,
+): readonly string[] {
+  const read = (block: BlockReader, matchers: readonly CompiledMatcher[]): string[] => {
+    if (matchers.length === 0 && !block.isDamaged) onCount?.(block.index.table.valueCount(name))
+    return block.labelValues(name, matchers)
+  }
+  return mergedList(name, series, read, onCount)
+}
+
+/** @param name the label whose values are listed; null for label names. */
+function mergedList(
+  name: string | null,
+  { blocks, selectors }: ListedSeries,
+  read: (block: BlockReader, matchers: readonly CompiledMatcher[]) => readonly string[],
+  onCount?: (texts: number) => void,
+): readonly string[] {
+  if (blocks.length === 0) return []
+  const key = JSON.stringify([name, blocks.map(({ id }) => id), selectors.map(matchersKey)])
+  const known = knownLists.get(key)
+  if (known !== undefined) return known
+
+  const found = new Set<string>()
+  for (const block of blocks) {
+    for (const matchers of selectors.length === 0 ? [[]] : selectors) {
+      for (const text of read(block, matchers)) found.add(text)
+      onCount?.(found.size)
+    }
+  }
+  // The new texts of each block are in order, so the sort only has to merge these runs
+  const list = [...found].sort(compareText)
+
+  // A damaged block leaves out what it cannot read
+  if (blocks.some(({ isDamaged }) => isDamaged)) return list
+  const bytes = list.reduce((sum, text) => sum + textBytes + text.length, 0)
+  return threadCaches.selections.keep(knownLists, key, list, bytes)
+}
