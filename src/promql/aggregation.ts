@@ -6,11 +6,12 @@
 // `from`, with a `presence` of 0 at steps without a sample; `base` is the first cell of its group. `rest` is the
 // compensation of a Kahan–Neumaier sum: the rounding error so far. `x !== x` tests for NaN.
 import { addInPlace } from './functions/histogram-kernels.ts'
-import { keyBytes, labelSetBytes } from '../core/base/query-memory/estimate.ts'
+import { labelSetBytes } from '../core/base/query-memory/estimate.ts'
 import { counterReset, type Histogram } from '../core/model/histogram.ts'
 import { divide, multiply, overflows } from '../core/model/histogram-arithmetic.ts'
 import { addToSum, mergeSums, startSum, type HistogramSum } from '../core/model/histogram-sum.ts'
-import { labelsKey, metricName, onlyLabels, trimmed, valuesKey, type Labels } from '../core/model/labels.ts'
+import { LabelSetNumbers } from '../core/model/label-sets.ts'
+import { metricName, onlyLabels, trimmed, type Labels } from '../core/model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'
 import type { Budget } from './budget.ts'
@@ -29,13 +30,14 @@ export class Grouping {
   readonly #nameSet: ReadonlySet<string>
   readonly #without: boolean
   readonly #budget: Budget
-  readonly #groups = new Map<string, number>()
-  /** A cache by object identity, which saves building the key for `#groups`; null unless series share label objects. */
+  readonly #groups: LabelSetNumbers
+  /** A cache by object identity, which saves the lookup in `#groups`; null unless series share label objects. */
   readonly #groupsByObject: Map<Labels, number> | null
 
   /** @param isShared whether series often have the same object as labels. */
   constructor(names: readonly string[], without: boolean, budget: Budget, isShared = false) {
     this.#budget = budget
+    this.#groups = new LabelSetNumbers((bytes) => budget.reserve(bytes))
     this.#groupsByObject = isShared && names.length > 0 ? new Map() : null
     this.#names = names
     this.#nameSet = new Set(names)
@@ -57,22 +59,24 @@ export class Grouping {
 
   /**
    * The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`,
-   * because their keys differ.
+   * because they number groups differently.
    */
   groupWith(labels: Labels): number {
-    return this.#findOrAdd(labelsKey(labels), labels)
+    const group = this.#groups.of(labels)
+    if (group === this.labels.length) this.#add(labels)
+    return group
   }
 
   #find(labels: Labels): number {
-    if (this.#without) return this.#findOrAdd(labelsKey((labels = this.#keptLabels(labels))), labels)
+    if (this.#without) return this.groupWith(this.#keptLabels(labels))
     const names = this.#names
     if (names.length === 0) {
       if (this.labels.length === 0) this.labels.push([])
       return 0
     }
-    const key = valuesKey(labels, names)
-    const known = this.#groups.get(key)
-    return known === undefined ? this.#findOrAdd(key, onlyLabels(labels, this.#nameSet)) : known
+    const group = this.#groups.ofValues(labels, names)
+    if (group === this.labels.length) this.#add(onlyLabels(labels, this.#nameSet))
+    return group
   }
 
   #keptLabels(labels: Labels): Labels {
@@ -85,14 +89,9 @@ export class Grouping {
     return trimmed(out)
   }
 
-  #findOrAdd(key: string, labels: Labels): number {
-    const known = this.#groups.get(key)
-    if (known !== undefined) return known
-    this.#budget.reserve(labelSetBytes(labels) + keyBytes(key))
-    const group = this.labels.length
-    this.#groups.set(key, group)
+  #add(labels: Labels): void {
+    this.#budget.reserve(labelSetBytes(labels))
     this.labels.push(labels)
-    return group
   }
 }
 

@@ -1,16 +1,9 @@
 // Binary operators between two vectors. The series that belong together are found once for all steps;
 // then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr,
 // VectorUnless.
-import {
-  labelsKey,
-  labelValue,
-  onlyLabels,
-  valuesKey,
-  printLabels,
-  withLabel,
-  withoutLabels,
-  type Labels,
-} from '../core/model/labels.ts'
+import { growTo } from '../core/base/grow-column.ts'
+import { LabelSetNumbers } from '../core/model/label-sets.ts'
+import { labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../core/model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { type Budget, duplicateError } from './budget.ts'
@@ -31,7 +24,10 @@ import {
   type HistogramRow,
   type Vector,
 } from './vector.ts'
-import { copiedBytes, keyBytes, labelSetBytes } from '../core/base/query-memory/estimate.ts'
+import { labelSetBytes } from '../core/base/query-memory/estimate.ts'
+
+/** Memory of an entry of a Map of numbers. */
+const mapEntryBytes = 48
 
 export type BinaryContext = Readonly<{
   op: BinaryOp
@@ -45,46 +41,32 @@ export type BinaryContext = Readonly<{
   onMatch?: (labels: Labels) => void
 }>
 
-/** The labels that have to be equal on both sides, as a key. */
-function signature(
-  labels: Labels,
-  matching: VectorMatching,
-  names: readonly string[],
-  nameSet: ReadonlySet<string>,
-): string {
-  if (matching.on) return valuesKey(labels, names)
-  const rest = withoutMetadata(labels)
-  return labelsKey(names.length === 0 ? rest : withoutLabels(rest, nameSet))
-}
-
-/** Assigns numbers to signatures, the same for matching series of both sides. */
-class Signatures {
+/**
+ * A signature is the labels that have to be equal on both sides. Assigns numbers to signatures, the same for matching
+ * series of both sides.
+ */
+export class Signatures {
   readonly #matching: VectorMatching
-  readonly #names: readonly string[]
   readonly #nameSet: ReadonlySet<string>
-  readonly #known = new Map<string, number>()
-  readonly #budget: Budget
+  readonly #numbers: LabelSetNumbers
   constructor(matching: VectorMatching, budget: Budget) {
-    this.#budget = budget
     this.#matching = matching
-    this.#names = [...matching.labels].sort()
     this.#nameSet = new Set(matching.labels)
+    this.#numbers = new LabelSetNumbers((bytes) => budget.reserve(bytes))
   }
   get count(): number {
-    return this.#known.size
+    return this.#numbers.count
   }
   of(vector: Vector): Int32Array {
     const out = new Int32Array(vector.length)
-    for (let i = 0; i < vector.length; i++) {
-      const key = signature(vector.labels[i]!, this.#matching, this.#names, this.#nameSet)
-      let number = this.#known.get(key)
-      if (number === undefined) {
-        this.#budget.reserve(keyBytes(key))
-        this.#known.set(key, (number = this.#known.size))
-      }
-      out[i] = number
-    }
+    for (let i = 0; i < vector.length; i++) out[i] = this.#numberOf(vector.labels[i]!)
     return out
+  }
+  #numberOf(labels: Labels): number {
+    const { on, labels: names } = this.#matching
+    if (on) return this.#numbers.ofValues(labels, names)
+    const rest = withoutMetadata(labels)
+    return this.#numbers.of(names.length === 0 ? rest : withoutLabels(rest, this.#nameSet))
   }
 }
 
@@ -95,26 +77,34 @@ class Signatures {
 class ResultRows {
   readonly vector: Vector
   readonly #budget: Budget
-  readonly #rows = new Map<string, number>()
+  readonly #numbers: LabelSetNumbers
+  /** By the number of a label set: its newest row, or −1. */
+  readonly #rows: number[] = []
   readonly #strict: boolean
   /** @param strict with a single step, equal labels are an error (or, with delayed names, two rows). */
   constructor(steps: number, rows: number, strict: boolean, budget: Budget) {
     this.vector = startVector(steps, rows, budget)
     this.#budget = budget
     this.#strict = strict
+    this.#numbers = new LabelSetNumbers((bytes) => budget.reserve(bytes))
   }
-  /** The row for a series with these labels: an existing one, or a new one. */
-  row(labels: Labels, dropName: boolean, createdUs: number | null = null): number {
+  /** Equal labels get the same number. */
+  numberOf(labels: Labels): number {
+    const number = this.#numbers.of(labels)
+    if (number === this.#rows.length) this.#rows.push(-1)
+    return number
+  }
+  /** The row for a series with these labels: an existing one, or a new one. @param number `numberOf` the labels. */
+  row(labels: Labels, number: number, dropName: boolean, createdUs: number | null = null): number {
     const { vector } = this
-    const key = labelsKey(labels)
-    const known = this.#rows.get(key)
-    if (known !== undefined && (this.#strict || vector.steps > 1)) return known
-    this.#budget.reserve(labelSetBytes(labels) + key.length)
+    const known = this.#rows[number]!
+    if (known !== -1 && (this.#strict || vector.steps > 1)) return known
+    this.#budget.reserve(labelSetBytes(labels))
     const base = nextRow(vector, this.#budget)
     vector.presence.fill(absent, base, base + vector.steps)
     const row = vector.length
     pushRow(vector, labels, null, dropName, createdUs)
-    this.#rows.set(key, row)
+    this.#rows[number] = row
     return row
   }
   claim(cell: number): void {
@@ -206,7 +196,7 @@ export function setOperation(left: Vector, right: Vector, matching: VectorMatchi
         const from = i * steps + k
         const kind = vector.presence[from]!
         if (kind === absent || side[base + k] === 1) continue
-        if (row < 0) row = rows.row(vector.labels[i]!, dropsName(vector, i))
+        if (row < 0) row = rows.row(vector.labels[i]!, rows.numberOf(vector.labels[i]!), dropsName(vector, i))
         const cell = row * steps + k
         rows.claim(cell)
         if (kind === histogramSample) rows.setHistogram(row, k, vector.histograms![i]![k]!)
@@ -293,9 +283,10 @@ class Join {
   readonly #matched: Uint8Array
   /**
    * Many-to-one: steps at which labels of a result are used, for each signature. The same labels twice at one step are
-   * an error.
+   * an error. Each combination of labels and signature has a row, whose start is in `#insertedBases`.
    */
-  readonly #inserted = new Map<string, Uint8Array>()
+  #inserted = new Uint8Array(0)
+  readonly #insertedBases = new Map<number, number>()
 
   constructor(left: Vector, right: Vector, matching: VectorMatching, context: BinaryContext) {
     this.#matching = matching
@@ -466,31 +457,42 @@ class Join {
       else if (this.#labelSet.size > 0) labels = withoutLabels(labels, this.#labelSet)
     }
     for (const name of this.#include) labels = withLabel(labels, name, labelValue(one, name))
-    let inserted: Uint8Array | null = null
-    if (!oneToOne) {
-      const key = `${signatureNumber}\xff${labelsKey(labels)}`
-      inserted = this.#inserted.get(key) ?? null
-      if (inserted === null) {
-        this.#inserted.set(key, (inserted = new Uint8Array(this.#steps)))
-        this.#context.budget.reserve(keyBytes(key) + copiedBytes(inserted))
-      }
-    }
     this.#context.onMatch?.(labels)
-    return { labels, createdUs, row: -1, matchedBase: signatureNumber * this.#steps, inserted }
+    const number = this.#rows.numberOf(labels)
+    const insertedBase = oneToOne ? null : this.#insertedBase(number, signatureNumber)
+    return { labels, number, createdUs, row: -1, matchedBase: signatureNumber * this.#steps, insertedBase }
+  }
+
+  #insertedBase(labelsNumber: number, signatureNumber: number): number {
+    const key = labelsNumber * this.#signatureCount + signatureNumber
+    const known = this.#insertedBases.get(key)
+    if (known !== undefined) return known
+
+    const { budget } = this.#context
+    const base = this.#insertedBases.size * this.#steps
+    if (base === this.#inserted.length) {
+      // Most series of the "many" side have one result
+      const cells = Math.max(Math.ceil(this.#insertedBases.size * 1.5), this.#many.length, 2) * this.#steps
+      budget.reserve(cells - base)
+      this.#inserted = growTo(this.#inserted, cells)
+    }
+    budget.reserve(mapEntryBytes)
+    this.#insertedBases.set(key, base)
+    return base
   }
 
   /** Records a match. A second match for the same signature, or the same labels, is an error. */
   #claimMatch(target: Target, k: number): void {
     const cell = target.matchedBase + k
-    if (target.inserted === null) {
+    if (target.insertedBase === null) {
       if (this.#matched[cell] === 1)
         throw duplicateError(
           'multiple matches for labels: many-to-one matching must be explicit (group_left/group_right)',
         )
     } else {
-      if (target.inserted[k] === 1)
+      if (this.#inserted[target.insertedBase + k] === 1)
         throw duplicateError('multiple matches for labels: grouping labels must ensure unique matches')
-      target.inserted[k] = 1
+      this.#inserted[target.insertedBase + k] = 1
     }
     this.#matched[cell] = 1
   }
@@ -531,7 +533,8 @@ class Join {
   }
 
   #place(target: Target, k: number): number {
-    if (target.row < 0) target.row = this.#rows.row(target.labels, this.#context.returnBool, target.createdUs)
+    if (target.row < 0)
+      target.row = this.#rows.row(target.labels, target.number, this.#context.returnBool, target.createdUs)
     const cell = target.row * this.#steps + k
     this.#rows.claim(cell)
     return cell
@@ -547,8 +550,11 @@ class Join {
 
 type Target = {
   readonly labels: Labels
+  /** The number of the labels in `ResultRows`. */
+  readonly number: number
   readonly createdUs: number | null
   row: number
   readonly matchedBase: number
-  readonly inserted: Uint8Array | null
+  /** Null for one-to-one matching. */
+  readonly insertedBase: number | null
 }
