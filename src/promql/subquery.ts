@@ -83,7 +83,7 @@ export function subqueryCall(
     withDistinctSeries({ ...slices[0]!.vector, labels: slicedSeries, length: slicedSeries.length }, budget, {
       isStrict: true,
     })
-  return { slices, samples: runner.samples }
+  return { slices, samples: runner.stats().samples }
 }
 
 /**

@@ -39,6 +39,7 @@ import {
 } from './range-histograms.ts'
 import { mixedEvents, mixedInstantGrowth } from './range-mixed.ts'
 import { removeStale, splitHistograms } from './sample-kinds.ts'
+import { WindowSharing } from './window-sharing.ts'
 
 /** A range function over a selector or a subquery, as plain data. */
 export type RangeCall = Readonly<{
@@ -137,10 +138,14 @@ export class RangeRunner {
   #histogramHi = new Uint32Array(0)
   /** Prefix sums of the sizes of the series' histograms. */
   #sizes = new Float64Array(0)
-  /** For each step, the number of samples in its windows. Histograms count by their size. */
-  readonly samples: Float64Array
-  /** Like `samples`, without those that the previous step had too. */
-  readonly read: Float64Array
+  readonly #samples: Float64Array
+  readonly #read: Float64Array
+  readonly #sharing: WindowSharing
+  /** Of the current windows of floats: the most samples in one, and the sum of their samples. */
+  #largestWindow = 0
+  #touched = 0
+  /** The number of series that have used the current windows again, and are not in the statistics yet. */
+  #uncountedSeries = 0
 
   constructor(
     call: RangeCall,
@@ -175,8 +180,9 @@ export class RangeRunner {
     frame.evalStartMs = times.evalStartMs
     frame.evalStepMs = times.evalStepMs
     frame.params = call.params
-    this.samples = budget.stepColumn(times.steps)
-    this.read = budget.stepColumn(times.steps)
+    this.#samples = budget.stepColumn(times.steps)
+    this.#read = budget.stepColumn(times.steps)
+    this.#sharing = new WindowSharing(times.steps, budget)
     if (func === 'quantile_over_time') this.#hasInvalidParams = call.params[0]!.some((phi) => !(phi >= 0 && phi <= 1))
     else if (func === 'integral' && call.params.length > 0)
       this.#hasInvalidParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
@@ -208,14 +214,38 @@ export class RangeRunner {
     const length = removeStale(columns)
     frame.setSamples(columns.times, columns.values, length)
     frame.startTimes = this.#usesStartTimes ? columns.startTimes : null
-    frame.omitted = columns.omitted
     frame.omittedChanges = columns.omittedChanges
     this.#weights = columns.weights
-    this.#findWindows(frame.times, length, frame.lo, frame.hi)
+    // Histograms and anchored ranges change the windows while they are evaluated
+    const mayShare = histograms === null && !this.#call.anchored && columns.omitted === 0
+    if (mayShare && this.#sharing.fits(frame.times, length)) this.#uncountedSeries++
+    else {
+      this.#countRepeats()
+      frame.omitted = columns.omitted
+      this.#findWindows(frame.times, length, frame.lo, frame.hi)
+      if (histograms === null) this.#countFloats(1)
+      if (mayShare) this.#sharing.remember(frame.times, length)
+      else this.#sharing.forget()
+    }
+
     this.#budget.tick(length + this.#times.steps)
     const row = histograms === null ? this.#runFloats(labels) : this.#runMixed(histograms, labels)
     this.#noteNonCounter(labels, presence, base)
     return row
+  }
+
+  /**
+   * The statistics of all series so far. `samples`: for each step, the number of samples in its windows, where
+   * histograms count by their size. `read`: the same without those that the previous step had too.
+   */
+  stats(): Readonly<{ samples: Float64Array; read: Float64Array }> {
+    this.#countRepeats()
+    return { samples: this.#samples, read: this.#read }
+  }
+
+  #countRepeats(): void {
+    if (this.#uncountedSeries > 0) this.#countFloats(this.#uncountedSeries)
+    this.#uncountedSeries = 0
   }
 
   /** Fills `lo` and `hi` with the bounds of each step's window in `times`. */
@@ -233,11 +263,13 @@ export class RangeRunner {
     }
   }
 
-  /** Evaluates a series that has only floats. */
-  #runFloats(labels: Labels): null {
-    // Count the samples for the statistics. `end` is the end of the previous window, and `omitted` the number of
-    // samples that the storage has only counted instead of returning them.
+  /** Measures the current windows, and adds their samples to the statistics for this number of series. */
+  #countFloats(series: number): void {
+    // `end` is the end of the previous window, and `omitted` the number of samples that the storage has only counted
+    // instead of returning them.
     const { steps, lo, hi, omitted } = this.#frame
+    const samples = this.#samples
+    const read = this.#read
     let largestWindow = 0
     let touched = 0
     let end = 0
@@ -245,17 +277,24 @@ export class RangeRunner {
       const a = lo[k]!
       const b = hi[k]!
       const count = b - a + omitted
-      this.samples[k]! += count
-      this.read[k]! += b - Math.max(a, end) + omitted
+      samples[k]! += count * series
+      read[k]! += (b - Math.max(a, end) + omitted) * series
       end = b
       touched += count
       if (count > largestWindow) largestWindow = count
     }
+    this.#largestWindow = largestWindow
+    this.#touched = touched
+  }
 
+  /** Evaluates a series that has only floats. */
+  #runFloats(labels: Labels): null {
+    const { lo, hi } = this.#frame
+    const largestWindow = this.#largestWindow
     if (largestWindow === 0) return null
     if (this.#call.func === 'double_exponential_smoothing') checkFactors(this.#call.params, (k) => hi[k]! > lo[k]!)
     this.#budget.take(largestWindow)
-    this.#runKernels(touched, labels)
+    this.#runKernels(this.#touched, labels)
     this.#budget.give(largestWindow)
     return null
   }
@@ -475,8 +514,8 @@ export class RangeRunner {
     let histogramEnd = 0
     for (let k = 0; k < steps; k++) {
       const count = hi[k]! - lo[k]! + sizes[this.#histogramHi[k]!]! - sizes[this.#histogramLo[k]!]!
-      this.samples[k]! += count
-      this.read[k]! +=
+      this.#samples[k]! += count
+      this.#read[k]! +=
         hi[k]! -
         Math.max(lo[k]!, floatEnd) +
         sizes[this.#histogramHi[k]!]! -

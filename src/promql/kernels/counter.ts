@@ -37,6 +37,12 @@ export function extrapolatedGrowth(
   const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, omitted, indexes: falls } = frame
   const fallCount = isCounter ? findFalls(values, frame.length, falls) : 0
   let fall = 0
+  // The last factor that depended only on times, and these times relative to the end of their window. In a regular
+  // series, they are the same for most windows, which saves several divisions for each.
+  let knownFactor = 0
+  let knownFirstMs = 0
+  let knownLastMs = 0
+  let knownGaps = 0
   for (let k = from; k < to; k++) {
     const a = lo[k]!
     const b = hi[k]!
@@ -49,9 +55,24 @@ export function extrapolatedGrowth(
       for (let f = fall; f < fallCount && falls[f]! < b; f++) result += values[falls[f]! - 1]!
     }
     const end = firstEndMs + k * stepMs
-    out[base + k] =
-      result *
-      growthFactor(result, first, times[a]!, times[b - 1]!, b - a - 1 + omitted, end, rangeMs, isCounter, perSecond)
+    const firstMs = times[a]! - end
+    const lastMs = times[b - 1]! - end
+    const gaps = b - a - 1 + omitted
+    // A counter that has at most doubled was not zero within the sampled time before its first sample. If the window
+    // begins within that time, the values have no effect on the factor.
+    const isOfTimes = !isCounter || (result <= first && firstMs + rangeMs <= lastMs - firstMs)
+    if (isOfTimes && firstMs === knownFirstMs && lastMs === knownLastMs && gaps === knownGaps) {
+      out[base + k] = result * knownFactor
+    } else {
+      const factor = growthFactor(result, first, firstMs, lastMs, gaps, 0, rangeMs, isCounter, perSecond)
+      out[base + k] = result * factor
+      if (isOfTimes) {
+        knownFactor = factor
+        knownFirstMs = firstMs
+        knownLastMs = lastMs
+        knownGaps = gaps
+      }
+    }
     present[base + k] = 1
   }
 }

@@ -402,7 +402,8 @@ class LeafRows {
     // Also counted if the row is not kept: --query.max-samples limits the samples that a query works through, as in
     // Prometheus
     let points = 0
-    for (let i = base; i < base + steps; i++) if (vector.presence[i] === floatSample) points++
+    const { presence } = vector
+    for (let i = base; i < base + steps; i++) points += presence[i]! & floatSample
     if (row !== null) for (const histogram of row) if (histogram !== undefined) points += histogramSize(histogram)
     this.#budget.take(points)
 
@@ -527,10 +528,7 @@ class LeafRows {
   finish(result: LeafResult): void {
     const vector = this.#vector
     const { features, aggregates, sameName, wantsVector } = this.#leaf
-    if (this.#runner !== null) {
-      result.stats.samples = this.#runner.samples
-      result.stats.read = this.#runner.read
-    }
+    if (this.#runner !== null) Object.assign(result.stats, this.#runner.stats())
     vector.namesPending = this.#dropsName && !features.delayedNameRemoval
     vector.distinctWithoutNames = sameName && !this.#hasTypeOrUnit
     // Series that differ only in type or unit are an error for a range function, even if they share no step
