@@ -61,31 +61,22 @@ export function labelNames(
   }
   const { pairs, labelLists } = head
   const isFound = new Uint8Array(pairs.nameCount)
-  eachSeries(head, selectors, (series) => {
-    // A series' list has its length, followed by the ids of its label pairs
-    const page = labelLists.page(series)
-    const start = labelLists.start(series)
-    for (let at = start + page[start]!; at > start; at--) {
-      const nameId = pairs.nameId(page[at]!)
-      if (isFound[nameId] === 1) continue
-      if (!overlaps(head, series, startMs, endMs)) break
-      isFound[nameId] = 1
-      names.add(pairs.name(page[at]!))
-    }
-  })
-  return names
-}
-
-/** Visits the series of each selector, whatever their times, and possibly more than once. */
-function eachSeries(
-  head: Head,
-  selectors: readonly (readonly CompiledMatcher[])[],
-  visit: (series: number) => void,
-): void {
   for (const matchers of selectors) {
     const { series } = knownSelections(head).find(matchers, true)
-    for (let i = 0; i < series.length; i++) visit(series[i]!)
+    for (let i = 0; i < series.length; i++) {
+      // A series' list has its length, followed by the ids of its label pairs
+      const page = labelLists.page(series[i]!)
+      const start = labelLists.start(series[i]!)
+      for (let at = start + 1; at <= start + page[start]!; at++) {
+        const nameId = pairs.nameId(page[at]!)
+        if (isFound[nameId] === 1) continue
+        if (!overlaps(head, series[i]!, startMs, endMs)) break
+        isFound[nameId] = 1
+        names.add(pairs.name(page[at]!))
+      }
+    }
   }
+  return names
 }
 
 /** @param onCount gets the number of values before their strings are made, and may throw. */
@@ -99,21 +90,48 @@ export function labelValues(
 ): string[] {
   if (head.minTime > endMs || head.maxTime < startMs) return []
   const { pairs, postings } = head
-  let found: number[] = []
-  if (selectors.length === 0) found = pairs.pairsOf(name).filter((pair) => postings.count(pair) > 0)
-  else {
-    const nameId = pairs.findName(name)
-    const isFound = new Uint8Array(pairs.count)
-    eachSeries(head, selectors, (series) => {
-      const pair = head.pairWithName(series, nameId)
-      // The times of a series are looked at only if its value is new
-      if (pair === -1 || isFound[pair] === 1 || !overlaps(head, series, startMs, endMs)) return
-      isFound[pair] = 1
-      found.push(pair)
-    })
-  }
+  const found =
+    selectors.length === 0
+      ? pairs.pairsOf(name).filter((pair) => postings.count(pair) > 0)
+      : [...new Set(selectors.flatMap((matchers) => pairsInRange(head, name, matchers, startMs, endMs)))]
   onCount?.(found.length)
   return found.map((pair) => pairs.value(pair))
+}
+
+/** Reading the labels of a series costs about as much as reading this many entries of posting lists. */
+const entriesPerSeries = 16
+
+/** The pairs with a name that the matching series have, if these have samples in the range. */
+function pairsInRange(
+  head: Head,
+  name: string,
+  matchers: readonly CompiledMatcher[],
+  startMs: number,
+  endMs: number,
+): number[] {
+  const { pairs, postings } = head
+  const { series } = knownSelections(head).find(matchers, true)
+  const ofName = pairs.pairsOf(name)
+
+  // With many series, it is faster to look for one of them in the posting list of each value
+  if (series.length * entriesPerSeries > head.live && series.length > ofName.length * 2) {
+    const isSelected = new Uint8Array(head.count)
+    for (let i = 0; i < series.length; i++) isSelected[series[i]!] = 1
+    return ofName.filter((pair) => {
+      const list = postings.list(pair)
+      for (let i = 0; i < list.length; i++)
+        if (isSelected[list[i]!] === 1 && overlaps(head, list[i]!, startMs, endMs)) return true
+      return false
+    })
+  }
+
+  const nameId = pairs.findName(name)
+  const found = new Set<number>()
+  for (let i = 0; i < series.length; i++) {
+    const pair = head.pairWithName(series[i]!, nameId)
+    if (pair !== -1 && !found.has(pair) && overlaps(head, series[i]!, startMs, endMs)) found.add(pair)
+  }
+  return [...found]
 }
 
 /** Writes the series as JSON, at most `limit` of them (0 = all). @returns whether there were more. */
