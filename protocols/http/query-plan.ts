@@ -18,6 +18,8 @@ export type PlanNode = Readonly<{
   toShards?: Transfer
   /** Why the coordinator has evaluated an operation that shards can evaluate. */
   reason?: string
+  /** For a selector: the matcher that the other side of a join has added to it, such as `pod=~"a|b"`. */
+  narrowedBy?: string
 }>
 
 /** Bytes as they are encoded for another node. The share of the queried node itself is included. */

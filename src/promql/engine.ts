@@ -26,6 +26,7 @@ import type { SeriesSource } from '../core/model/samples.ts'
 import type { Budget } from './budget.ts'
 import { Evaluation } from './evaluate.ts'
 import { leafSteps, type LeafResult } from './leaf/leaf.ts'
+import { isWorthNarrowing, narrowableSeries, type Narrowing } from './narrowing.ts'
 import type { Plan } from './plan/node.ts'
 import { surveyedSliceCount, surveyLeaves, withoutStop } from './plan/slicing.ts'
 import type { QueryResult } from './result.ts'
@@ -35,6 +36,7 @@ export { Annotations } from './annotations.ts'
 export { Budget, type BudgetOptions } from './budget.ts'
 export { Evaluation, type QueryCost } from './evaluate.ts'
 export { LeafSchedule } from './leaf-schedule.ts'
+export { narrowableSeries, Narrowing } from './narrowing.ts'
 export { pushdownSteps, type ExtendedLeaf } from './leaf/pushdown.ts'
 export { sampledLeaves } from './cost.ts'
 export { withoutSteps, type HiddenSteps } from './hidden-steps.ts'
@@ -61,36 +63,52 @@ export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): Quer
 /**
  * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the
  * number of slices in which the query has to start again.
+ * @param narrowing null: all selectors stay as they are.
  */
 export function* leavesSteps(
   plan: Plan,
   evaluation: Evaluation,
   source: SeriesSource,
   budget: Budget,
+  narrowing: Narrowing | null = null,
 ): Steps<number | null> {
+  const provided = new Set<number>()
   let isSurveyed = false
-  for (const index of plan.stages.flat()) {
-    const leaf = evaluation.leaf(index)
-    let result: LeafResult = yield* leafSteps(isSurveyed ? withoutStop(leaf) : leaf, source, budget, {
-      isOnlySource: true,
-    })
 
-    // The leaf has stopped early, because its series are short-lived and would leave most cells empty. A survey reads
-    // some series of each leaf, to decide whether to divide the query's time into slices. If not, the leaf runs again,
-    // and no further leaf stops.
-    if (result.sparsity !== undefined) {
-      evaluation.settleMemory()
-      const surveys: LeafResult[] = []
-      for (const survey of surveyLeaves(plan)) surveys.push(yield* leafSteps(survey, source, budget))
-      const slices = surveyedSliceCount(plan, result.sparsity, surveys, budget)
-      if (slices > 1) return slices
+  function* runSteps(indexes: readonly number[]): Steps<number | null> {
+    for (const index of indexes) {
+      if (provided.has(index)) continue
+      let leaf = evaluation.leaf(index)
 
-      isSurveyed = true
-      result = yield* leafSteps(withoutStop(leaf), source, budget, { isOnlySource: true })
+      const series = narrowing?.allows(index) === true ? narrowableSeries(leaf, source, budget) : null
+      if (narrowing !== null && series !== null && isWorthNarrowing(series)) {
+        const slices = yield* runSteps(narrowing.leavesBefore(index))
+        if (slices !== null) return slices
+        leaf = yield* narrowing.narrowSteps(index, leaf, series)
+      }
+
+      let result = yield* leafSteps(isSurveyed ? withoutStop(leaf) : leaf, source, budget, { isOnlySource: true })
+
+      // The leaf has stopped early, because its series are short-lived and would leave most cells empty. A survey reads
+      // some series of each leaf, to decide whether to divide the query's time into slices. If not, the leaf runs
+      // again, and no further leaf stops.
+      if (result.sparsity !== undefined) {
+        evaluation.settleMemory()
+        const surveys: LeafResult[] = []
+        for (const survey of surveyLeaves(plan)) surveys.push(yield* leafSteps(survey, source, budget))
+        const slices = surveyedSliceCount(plan, result.sparsity, surveys, budget)
+        if (slices > 1) return slices
+
+        isSurveyed = true
+        result = yield* leafSteps(withoutStop(leaf), source, budget, { isOnlySource: true })
+      }
+
+      evaluation.provide(index, [result])
+      evaluation.settleMemory({ isReserved: true })
+      provided.add(index)
     }
-
-    evaluation.provide(index, [result])
-    evaluation.settleMemory({ isReserved: true })
+    return null
   }
-  return null
+
+  return yield* runSteps(plan.stages.flat())
 }

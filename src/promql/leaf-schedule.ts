@@ -7,7 +7,8 @@
 //                                                              an error, or equal labels on two shards └▶ run without it ─▶ done
 //
 // The last path leaves the chain to the coordinator, so duplicates are merged or reported exactly as if nothing had
-// been pushed down.
+// been pushed down. While the shards count the series of a join, they also check whether the other side may narrow
+// the selector (narrowing.ts).
 import { limits } from '../core/base/limits.ts'
 import type { Budget } from './budget.ts'
 import type { Evaluation } from './evaluate.ts'
@@ -15,6 +16,7 @@ import { haveCommonFingerprint } from './leaf/fingerprints.ts'
 import type { Leaf, LeafResult } from './leaf/leaf.ts'
 import { packOperand, type ExtendedLeaf, type PackedOperand, type PushedOperation } from './leaf/pushdown.ts'
 import { LiveMemory } from './memory.ts'
+import type { Narrowing } from './narrowing.ts'
 import { chainsOf, isJoin, joinedLabels, type Chain, type Link } from './plan/chains.ts'
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { checkFunctions } from './series-operations.ts'
@@ -26,6 +28,8 @@ export type ScheduleOptions = Readonly<{
   pushdownFromMs: number
   /** Default: `fewSeriesMax`. */
   fewSeriesMax?: number
+  /** Without it, all selectors stay as they are. */
+  narrowing?: Narrowing | null
 }>
 
 /** Up to this number of series in each storage worker, sending them costs less than another stage. */
@@ -44,6 +48,8 @@ export type LeafTask = {
   selected: Readonly<{ series: number; workers: number }> | null
   /** The leaf with its scalar arguments; null until these are known. */
   leaf: Leaf | null
+  /** Whether all shards allow to narrow the selector, and that has not been tried yet. */
+  mayNarrow: boolean
   isDone: boolean
 }
 
@@ -57,6 +63,7 @@ export class LeafSchedule {
   readonly #evaluation: Evaluation
   readonly #budget: Budget
   readonly #fewSeriesMax: number
+  readonly #narrowing: Narrowing | null
   #stage: StagedLeaf[] = []
   /** Memory of the vectors that the stage sends to the shards. */
   #stageBytes = 0
@@ -66,6 +73,7 @@ export class LeafSchedule {
     this.#evaluation = evaluation
     this.#budget = budget
     this.#fewSeriesMax = options.fewSeriesMax ?? fewSeriesMax
+    this.#narrowing = options.narrowing ?? null
     const chains = chainsOf(plan)
     this.tasks = plan.leaves.map(({ leaf }, index) => {
       const task = {
@@ -74,6 +82,7 @@ export class LeafSchedule {
         kept: null,
         selected: null,
         leaf: null,
+        mayNarrow: false,
         isDone: false,
       }
       if (leaf.startMs < options.pushdownFromMs) keepFrom(task, 0, 'otherSources')
@@ -93,10 +102,14 @@ export class LeafSchedule {
       if (task.isDone || !this.#plan.leaves[task.index]!.params.every(isReady)) continue
       const leaf = (task.leaf ??= this.#evaluation.leaf(task.index))
       const links = task.chain?.links ?? []
-      if (task.selected === null && links.some(isJoin))
-        this.#stage.push({ task, leaf: { ...leaf, countsAbove: this.#fewSeriesMax } })
-      else if (links.every(({ operands }) => operands.every(isReady)))
-        this.#stage.push({ task, leaf: yield* this.#withChain(task, leaf) })
+      if (task.selected === null && links.some(isJoin)) {
+        const checksNarrowing = this.#narrowing?.allows(task.index) === true
+        this.#stage.push({ task, leaf: { ...leaf, countsAbove: this.#fewSeriesMax, checksNarrowing } })
+      } else if (links.every(({ operands }) => operands.every(isReady))) {
+        if (task.mayNarrow) task.leaf = yield* this.#narrowing!.narrowSteps(task.index, leaf, task.selected!.series)
+        task.mayNarrow = false
+        this.#stage.push({ task, leaf: yield* this.#withChain(task, task.leaf) })
+      }
     }
     return this.#stage.map(({ leaf }) => leaf)
   }
@@ -111,6 +124,7 @@ export class LeafSchedule {
     const { countsAbove, pushdown } = leaf
     if (countsAbove !== undefined) {
       task.selected = { series: results.reduce((sum, { stats }) => sum + stats.series, 0), workers: results.length }
+      task.mayNarrow = results.every(({ isNarrowable }) => isNarrowable === true)
       if (results.some(({ vector }) => vector === null)) return
       keepFrom(task, 0, 'fewSeries')
     } else if (pushdown !== undefined && !this.#areIndependent(results)) {

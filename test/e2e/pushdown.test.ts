@@ -51,6 +51,15 @@ describe.skipIf(natsMissing)(`a hive of two nodes ${natsMissing}`, () => {
     }
   })
 
+  it('narrows a selector by the other side of its join, unless statistics are requested', async () => {
+    const query = 'count(cpu * on (container) group_left cpu{container=~"p1/(1|7)"})'
+    const { root } = (await get('shop', 'promhive/query_plan', { query })).data
+    expect(root.inputs[0].inputs[0]).toMatchObject({ operation: 'cpu', narrowedBy: 'container=~"p1/1|p1/7"' })
+    expect((await get('shop', 'v1/query', { query })).data.result[0].value[1]).toBe('2')
+    const { stats } = (await get('shop', 'v1/query', { query, stats: 'all' })).data
+    expect(stats.samples.totalQueryableSamples).toBe(600 + 2)
+  })
+
   it("reports Prometheus' error where the small side has duplicates", async () => {
     for (const path of ['v1/query', 'promhive/query_plan'])
       expect((await get('all', path, { query: join })).error).toMatch(

@@ -209,4 +209,14 @@ export function moveSample(
  */
 export interface SeriesSource {
   select(query: SelectQuery): SeriesSet
+  /** Null if the source cannot tell without reading samples. */
+  outline?(query: SelectQuery): SeriesOutline | null
 }
+
+/** What the indexes say about the series that a selector finds. */
+export type SeriesOutline = Readonly<{
+  /** Their number in the head or block that has the most, whatever their times. It is 0 only if there are none. */
+  series: number
+  /** True only if it is certain that none has a histogram in the range. */
+  hasOnlyFloats: boolean
+}>

@@ -538,7 +538,7 @@ export class RangeRunner {
       const type = labelValue(labels, '__type__')
       if (type === 'counter' || type === 'histogram' || !hasFloat(presence, base, this.#times.steps)) return
       this.#annotations.possibleNonCounterType(name, type, span)
-    } else if (/_(?:total|sum|count|bucket)$/.test(name)) this.#checkedName = name
+    } else if (hasCounterSuffix(name)) this.#checkedName = name
     else if (hasFloat(presence, base, this.#times.steps)) {
       this.#annotations.possibleNonCounter(name, span)
       this.#checkedName = name // one info for each name is enough
@@ -547,6 +547,11 @@ export class RangeRunner {
 
   /** The last metric name that `#noteNonCounter` need not check again. */
   #checkedName = ''
+}
+
+/** Whether `rate` and `increase` take a metric for a counter by its name. */
+export function hasCounterSuffix(name: string): boolean {
+  return /_(?:total|sum|count|bucket)$/.test(name)
 }
 
 function hasFloat(presence: Uint8Array, base: number, steps: number): boolean {

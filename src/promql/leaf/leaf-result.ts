@@ -43,6 +43,8 @@ export type LeafResult = {
   sparsity?: number
   /** Set if the leaf was run only to estimate its size (survey.ts). Nodes before 0.7 omit it. */
   cells?: CellCounts
+  /** Set if the leaf has `checksNarrowing`, and the shard's series allow that (../narrowing.ts). */
+  isNarrowable?: boolean
   /** For each step, how far the samples cover its window (windows.ts). */
   coverage?: Uint8Array
   /**

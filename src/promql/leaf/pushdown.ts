@@ -19,8 +19,11 @@ import { fingerprintsOf } from './fingerprints.ts'
 import type { LeafResult } from './leaf-result.ts'
 import type { Leaf, LeafAggregate } from './leaf.ts'
 
-/** A leaf with further work on the series of its result. */
-export type ExtendedLeaf = Leaf & Readonly<{ pushdown?: Pushdown }>
+/**
+ * A leaf with further work on the series of its result. `checksNarrowing` asks for `isNarrowable` in the result; nodes
+ * before 0.9 ignore it, and the selector then stays as it is.
+ */
+export type ExtendedLeaf = Leaf & Readonly<{ pushdown?: Pushdown; checksNarrowing?: boolean }>
 type Pushdown = Readonly<{ operations: readonly PushedOperation[]; aggregate: LeafAggregate | null }>
 export type PushedOperation = Readonly<{
   operation: SeriesOperation

@@ -55,7 +55,7 @@ export function joinedLabels({ operation }: Link, all: Labels[]): Labels[] {
 }
 
 /** For each use of a node, the node that uses it; null for the result of the query and for arguments of leaves. */
-function parentsOf({ root, leaves }: Plan): Map<Node, (Node | null)[]> {
+export function parentsOf({ root, leaves }: Plan): Map<Node, (Node | null)[]> {
   const parents = new Map<Node, (Node | null)[]>()
   const visit = (node: Node, parent: Node | null): void => {
     const known = parents.get(node)

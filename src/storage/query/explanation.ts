@@ -7,13 +7,14 @@ import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import type { PlanNode, QueryPlan, Transfer } from '../../../protocols/http/query-plan.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { quote } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import { formatFloatG } from '../../core/model/number-text.ts'
 import type { KeptReason, LeafTask, StagedLeaf } from '../../promql/leaf-schedule.ts'
 import type { Leaf } from '../../promql/leaf/leaf.ts'
 import type { PackedLeafResult } from '../../promql/leaf/pack.ts'
 import type { RowOperation } from '../../promql/leaf/row-operations.ts'
 import { childrenOf, type Node, type Plan } from '../../promql/plan/node.ts'
-import { printAggregateHead, printOperator } from '../../promql/print.ts'
+import { printAggregateHead, printMatcher, printOperator } from '../../promql/print.ts'
 import { checkFunctions } from '../../promql/series-operations.ts'
 
 const reasons: Readonly<Record<KeptReason, string>> = {
@@ -69,8 +70,9 @@ export class Explanation {
   /**
    * Builds the tree after the query has run.
    * @param tasks by leaf: its `chain` and `kept`. Empty if one worker has run the whole query.
+   * @param narrowed by leaf: the matcher that a join has added to its selector.
    */
-  result(tasks: readonly LeafTask[]): QueryPlan {
+  result(tasks: readonly LeafTask[], narrowed: ReadonlyMap<number, Matcher> = new Map()): QueryPlan {
     const details = this.#pushdownDetails(tasks)
     const describe = (node: Node): PlanNode => {
       // Hide the wrappers that the planner has added
@@ -87,7 +89,7 @@ export class Explanation {
       // If the leaf has a chain, the transfer is shown at the chain's last operation
       const toCoordinator = (tasks[node.leaf]?.chain ?? null) === null ? this.#received.get(node.leaf) : undefined
       return {
-        ...this.#leafNode(leaf, node.part, params.map(describe)),
+        ...this.#leafNode(leaf, node.part, params.map(describe), narrowed.get(node.leaf)),
         ...(toCoordinator !== undefined && { toCoordinator }),
       }
     }
@@ -117,13 +119,19 @@ export class Explanation {
    * Expands a leaf into a node for each operation, from the selector outwards.
    * @param part the index of the leaf's aggregation; negative for its series.
    */
-  #leafNode({ span, work, operations = [], aggregates }: Leaf, part: number, params: readonly PlanNode[]): PlanNode {
+  #leafNode(
+    { span, work, operations = [], aggregates }: Leaf,
+    part: number,
+    params: readonly PlanNode[],
+    narrowedBy: Matcher | undefined,
+  ): PlanNode {
     const onShards = (operation: string, inputs: readonly PlanNode[]): PlanNode => ({
       operation,
       runsOn: 'shards',
       inputs,
     })
     let node = onShards(this.#query.slice(span.from, span.to), [])
+    if (narrowedBy !== undefined) node = { ...node, narrowedBy: printMatcher(narrowedBy) }
     if (work.kind === 'range')
       node = onShards(`${work.call.func}[${printDuration(work.call.rangeMs)}]`, [...params, node])
     else if (work.kind === 'lookback' && work.mode === 'time') node = onShards('timestamp', [node])

@@ -25,6 +25,8 @@ import {
   sampledLeaves,
   leafSteps,
   leavesSteps,
+  narrowableSeries,
+  Narrowing,
   unpackedBytes,
   packLeafResult,
   pushdownSteps,
@@ -103,6 +105,8 @@ type QueryState = {
   pages: SharedPages
   /** Chooses the leaves of each stage. Null if the query does not run in stages, or is only a cost estimate. */
   schedule: LeafSchedule | null
+  /** Null if joins must not narrow selectors. */
+  narrowing: Narrowing | null
   /** Null unless the form is `plan`. */
   explanation: Explanation | null
   timing: Timing
@@ -162,6 +166,7 @@ function* stageSteps(
       const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
       // Apply the joins and label functions that the coordinator has pushed down to the shards
       const result = yield* pushdownSteps(leaf, plain, budget)
+      if (leaf.checksNarrowing === true) result.isNarrowable = narrowableSeries(leaf, source, budget) !== null
       packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
       if (budget.takePause()) yield
     }
@@ -265,6 +270,7 @@ export function queryRequests(state: WorkerState, keptSteps: StepCache): Handler
       memory,
       pages,
       schedule: null,
+      narrowing: narrowingOf(request, planned, evaluation, budget),
       explanation,
       timing,
       context,
@@ -330,10 +336,10 @@ export function queryRequests(state: WorkerState, keptSteps: StepCache): Handler
     while (result === null) {
       throwIfSamplesLost()
       // Null unless a leaf has stopped at sparse series
-      const slices = yield* leavesSteps(query.planned, query.evaluation, source, budget)
+      const slices = yield* leavesSteps(query.planned, query.evaluation, source, budget, query.narrowing)
       if (slices !== null) {
         restartInSlices(query, slices)
-        yield* leavesSteps(query.planned, query.evaluation, source, budget)
+        yield* leavesSteps(query.planned, query.evaluation, source, budget, query.narrowing)
       }
       throwIfSamplesLost()
       if (endRead !== undefined) reuse!.noteRead(endRead())
@@ -346,8 +352,16 @@ export function queryRequests(state: WorkerState, keptSteps: StepCache): Handler
   }
 }
 
-function scheduleOf({ planned, evaluation, budget, request: { pushdownFromMs = Infinity } }: QueryState): LeafSchedule {
-  return new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
+function scheduleOf({ planned, evaluation, budget, narrowing, request }: QueryState): LeafSchedule {
+  const { pushdownFromMs = Infinity } = request
+  return new LeafSchedule(planned, evaluation, budget, { pushdownFromMs, narrowing })
+}
+
+/** Null if the query shows its statistics, or has limits of query-cost: both must count what Prometheus reads. */
+function narrowingOf(request: QueryRequest, plan: Plan, evaluation: Evaluation, budget: Budget): Narrowing | null {
+  const { stats, estimate, seriesMax, samplesReadMax } = request
+  const isCounted = stats !== 'none' || estimate !== null || seriesMax > 0 || samplesReadMax > 0
+  return isCounted ? null : new Narrowing(plan, evaluation, budget)
 }
 
 /**
@@ -379,6 +393,7 @@ function restart(query: QueryState, plan: Plan): void {
   query.planned = plan
   query.stoppedSparsity = null
   query.evaluation = new Evaluation(query.planned, budget)
+  query.narrowing = narrowingOf(query.request, query.planned, query.evaluation, budget)
   query.schedule &&= scheduleOf(query)
   // The discarded samples and their memory no longer count
   budget.give(budget.current)
@@ -577,7 +592,8 @@ function* responseSteps(query: QueryState, whole: QueryResult): Steps<WorkerResp
   const evalMs = timing.evaluatedMs - timing.preparedMs
 
   if (query.explanation !== null) {
-    const plan = JSON.stringify({ ...query.explanation.result(query.schedule?.tasks ?? []), reuse: reuse?.explanation })
+    const explained = query.explanation.result(query.schedule?.tasks ?? [], query.narrowing?.matchers)
+    const plan = JSON.stringify({ ...explained, reuse: reuse?.explanation })
     return { body: { plan, warnings, prepareMs, evalMs, sortMs: 0, samples: sampleCounts(request, result) } }
   }
 

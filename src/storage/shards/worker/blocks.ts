@@ -216,6 +216,7 @@ export class WorkerBlocks {
         maxTime: block.meta.maxTime - 1,
         isRetired: isOfStaleSeries(block.meta),
         select: (matchers, startMs, endMs, hints) => block.selectCompiled(matchers, startMs, endMs, hints),
+        outline: (matchers) => block.outlineCompiled(matchers),
       }))
       .flatMap((part) => this.expired.visibleParts(part))
 

@@ -14,6 +14,7 @@ import type {
   SampleColumns,
   SelectHints,
   SelectQuery,
+  SeriesOutline,
   SeriesSet,
   SeriesSource,
   StepWindows,
@@ -130,9 +131,7 @@ export class BlockReader implements SeriesSource {
     const range: ReadRange = { startMs, endMs, windows: hints.windows ?? null, summaries: null }
     if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, noSeries, range)
 
-    const selection = this.isDamaged
-      ? { refs: this.#readable(() => selectPostings(this.index, matchers)) }
-      : this.#postings.select(matchers)
+    const selection = this.#selection(matchers)
     const found = selection.refs
     if (found.length === 0) return new BlockSeriesSet(this, selection, range)
     if (hints.summary) range.summaries = this.#summariesOf(matchers, hints.summary, found, range)
@@ -152,6 +151,20 @@ export class BlockReader implements SeriesSource {
       kept[n++] = ref
     }
     return new BlockSeriesSet(this, n === found.length ? selection : { refs: kept.subarray(0, n) }, range, onlyChunks)
+  }
+
+  /** Like `SeriesSource.outline`, for the whole block. */
+  outlineCompiled(matchers: readonly CompiledMatcher[]): SeriesOutline {
+    const series = this.#selection(matchers).refs.length
+    // Only meta.json tells the kinds of samples without reading chunks. That of an old Prometheus counts no floats
+    const { numSamples, numFloatSamples } = this.#meta.stats
+    return { series, hasOnlyFloats: series === 0 || (numSamples > 0 && numFloatSamples === numSamples) }
+  }
+
+  #selection(matchers: readonly CompiledMatcher[]): IndexSelection {
+    return this.isDamaged
+      ? { refs: this.#readable(() => selectPostings(this.index, matchers)) }
+      : this.#postings.select(matchers)
   }
 
   /** Whether the whole block lies within the closed range. The block's `maxTime` is exclusive. */

@@ -67,7 +67,7 @@ export class ChunkStore {
   previous = new Uint32Array(firstCapacity)
   /**
    * The number of samples of each chunk, so that they can be counted without its bytes. 0: it is unknown,
-   * or there are staleness markers among them.
+   * or there are staleness markers or histograms among them.
    */
   samples = new Uint16Array(firstCapacity)
   /** Number of entries in use. */

@@ -4,7 +4,7 @@
 // the newest sample. Full chunks form a linked list from `newestChunk`, where a link is an entry of the chunk store +
 // 1, and 0 is the end. Late samples (`outOfOrder`) and start times (`starts`) are stored apart.
 import type { SampleColumns } from '../../../core/model/samples.ts'
-import { decodeChunk } from '../chunks/decode.ts'
+import { decodeChunk, holdsFloats } from '../chunks/decode.ts'
 import type { Head } from './head.ts'
 
 /** Reused by `readInOrder`: the full chunks to read, newest first. */
@@ -105,6 +105,18 @@ function countWhole(head: Head, series: number, startMs: number, endMs: number):
     count += samples
   }
   return count
+}
+
+/** Whether it is certain, without decoding, that a series has no histogram from `startMs` on. */
+export function hasOnlyFloats(head: Head, series: number, startMs: number): boolean {
+  if (head.openHistogram(series) !== undefined || head.outOfOrder.has(series)) return false
+  const { chunks } = head
+  for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
+    if (chunks.maxTime(link - 1) < startMs) break
+    // Only floats are counted. The encoding is in the chunk's bytes, which may have to be read from a file
+    if (chunks.countedSamples(link - 1) === 0 && !holdsFloats(chunks.encoding(link - 1))) return false
+  }
+  return true
 }
 
 /** Appends the samples that arrived in order, without late ones. */

@@ -16,7 +16,7 @@ const entriesPerSeries = 8
  */
 export function selectPostings(index: IndexReader, matchers: readonly CompiledMatcher[]): Uint32Array {
   // Matchers that name their values are looked up. The others must be tested
-  const lists: { offsets: number[]; count: number }[] = []
+  const lists: { matcher: CompiledMatcher; offsets: number[]; count: number }[] = []
   const tests: CompiledMatcher[] = []
   for (const matcher of matchers) {
     if (matcher.isAllMatch) continue
@@ -27,7 +27,7 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
     }
     const offsets = listsOfValues(index, matcher.name, matcher.setMatches)
     if (offsets.length === 0) return none
-    lists.push({ offsets, count: totalPostings(index, offsets) })
+    lists.push({ matcher, offsets, count: totalPostings(index, offsets) })
   }
   lists.sort((a, b) => a.count - b.count)
   // Labels with the fewest values come first, because a matcher is tested on each value of its label
@@ -35,9 +35,15 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
 
   // The candidates come from those lists, or else from the cheapest test that requires its label
   let series: Uint32Array
+  const perSeries: CompiledMatcher[] = []
   if (lists.length > 0) {
     series = union(index, lists[0]!.offsets)
-    for (let i = 1; i < lists.length && series.length > 0; i++) series = within(index, series, lists[i]!.offsets)
+    for (const { matcher, offsets, count } of lists.slice(1)) {
+      if (series.length === 0) return none
+      // A single list is searched, but several have to be decoded and sorted
+      if (offsets.length > 1 && count > series.length * entriesPerSeries) perSeries.push(matcher)
+      else series = within(index, series, offsets)
+    }
   } else {
     const first = tests.findIndex((test) => !test.isEmptyMatch)
     if (first === -1) series = index.allPostings()
@@ -45,7 +51,6 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
   }
 
   // Each remaining test uses posting lists, unless reading the labels of the candidates is cheaper
-  const perSeries: CompiledMatcher[] = []
   for (const test of tests) {
     if (series.length === 0) return none
     const values = index.table.valueCount(test.name)

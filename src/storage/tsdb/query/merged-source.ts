@@ -12,9 +12,9 @@ import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { returnColumns, SampleColumns, takeColumns } from '../../../core/model/samples.ts'
-import type { SelectHints, SelectQuery, SeriesSet, SeriesSource } from '../../../core/model/samples.ts'
+import type { SelectHints, SelectQuery, SeriesOutline, SeriesSet, SeriesSource } from '../../../core/model/samples.ts'
 import type { Head } from '../head/head.ts'
-import { readCount, readInOrder, readNewest, readSeries } from '../head/read.ts'
+import { hasOnlyFloats, readCount, readInOrder, readNewest, readSeries } from '../head/read.ts'
 import type { ReadView } from '../head/read-view.ts'
 import { byCreation } from '../head/creation-order.ts'
 import { knownLabelsMax } from '../head/known-labels.ts'
@@ -42,6 +42,8 @@ export interface SeriesPart {
   /** For a head: the view through which it is read. */
   readonly view?: ReadView | null
   select(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints?: SelectHints): PartSet
+  /** Absent if the part cannot tell without reading samples. */
+  outline?(matchers: readonly CompiledMatcher[], startMs: number): SeriesOutline
 }
 
 /**
@@ -74,6 +76,10 @@ export function headPart(
     minTime: head.minTime,
     maxTime: head.maxTime,
     view,
+    outline: (matchers, startMs) => {
+      const { series } = knownSelections(head).find(matchers, true, shards)
+      return { series: series.length, hasOnlyFloats: series.every((one) => hasOnlyFloats(head, one, startMs)) }
+    },
     select: (
       matchers,
       startMs,
@@ -200,7 +206,30 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       const selectNow = (): PartSet => selectWithPauses(query, view, (compiled) => select(query, compiled, reservePeak))
       return view === null ? selectNow() : view.hold(selectNow, reserve)
     },
+    outline: (query) =>
+      selectWithPauses(query, view, (compiled) => {
+        const inRange = [...parts(), headPart(head, scope)].filter(
+          ({ minTime, maxTime }) => minTime <= query.endMs && maxTime >= query.startMs,
+        )
+        if (view !== null) for (const part of inRange) if (part.view !== view) part.view?.reportRemovalsTo(view)
+        return outlineOf(inRange, compiled, query.startMs)
+      }),
   }
+}
+
+function outlineOf(
+  parts: readonly SeriesPart[],
+  matchers: readonly CompiledMatcher[],
+  startMs: number,
+): SeriesOutline | null {
+  const whole = { series: 0, hasOnlyFloats: true }
+  for (const part of parts) {
+    const outline = part.outline?.(matchers, startMs)
+    if (outline === undefined) return null
+    whole.series = Math.max(whole.series, outline.series)
+    whole.hasOnlyFloats &&= outline.hasOnlyFloats
+  }
+  return whole
 }
 
 /**

@@ -4,7 +4,6 @@
 // the head reads its posting lists after the last pause. But a removal closes blocks, and frees the numbers of series
 // and label pairs for others. The selection is then aborted as soon as the pause ends, before it can read or cache
 // anything, and starts over.
-import type { PartSet } from '../../../core/model/label-ids.ts'
 import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'
 import type { SelectQuery } from '../../../core/model/samples.ts'
 import type { ReadView } from '../head/read-view.ts'
@@ -20,11 +19,11 @@ const pausingAttemptsMax = 2
 class RemovedDuringPause extends Error {}
 
 /** @param view null if nothing is removed while the query runs. */
-export function selectWithPauses(
+export function selectWithPauses<T>(
   { matchers, tick }: SelectQuery,
   view: ReadView | null,
-  select: (matchers: readonly CompiledMatcher[]) => PartSet,
-): PartSet {
+  select: (matchers: readonly CompiledMatcher[]) => T,
+): T {
   const compiled = compileMatchers(matchers)
   if (tick === undefined) return select(compiled)
 

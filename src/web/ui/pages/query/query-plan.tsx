@@ -11,7 +11,13 @@ export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | n
   const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...time })
   if (answer === null) return null
   const { root, workers, stages, bytesToShards, bytesToCoordinator } = answer.data
-  if (stages === 0) return <p class="hint small">One storage worker evaluates the whole query.</p>
+  if (stages === 0)
+    return (
+      <>
+        <p class="hint small">One storage worker evaluates the whole query.</p>
+        <NarrowedSelectors root={root} />
+      </>
+    )
   return (
     <section aria-label="Where it runs">
       <h3>Where it runs</h3>
@@ -23,9 +29,34 @@ export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | n
       <ul class={styles.tree}>
         <Operation node={root} />
       </ul>
+      <NarrowedSelectors root={root} />
     </section>
   )
 }
+
+/** A longer matcher is cut, because it may list hundreds of values. */
+const matcherLengthMax = 80
+
+function NarrowedSelectors({ root }: { root: PlanNode }) {
+  return (
+    <>
+      {nodesOf(root).map(
+        ({ operation, narrowedBy }, i) =>
+          narrowedBy !== undefined && (
+            <p key={i} class="hint small">
+              The other side of the join narrows <code>{operation}</code> to{' '}
+              <code title={narrowedBy}>
+                {narrowedBy.length > matcherLengthMax ? `${narrowedBy.slice(0, matcherLengthMax)}…` : narrowedBy}
+              </code>
+              .
+            </p>
+          ),
+      )}
+    </>
+  )
+}
+
+const nodesOf = (node: PlanNode): PlanNode[] => [node, ...node.inputs.flatMap(nodesOf)]
 
 function Operation({ node: { operation, runsOn, inputs, toShards, toCoordinator, reason } }: { node: PlanNode }) {
   return (
