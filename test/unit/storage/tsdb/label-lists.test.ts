@@ -33,7 +33,7 @@ const requests = [
 function expected(series, selectors, name) {
   const matches = (labels) => selectors.some((one) => one.every((m) => m.matches(labels[m.name] ?? '')))
   const texts = series.filter(matches).flatMap((labels) => (name === null ? Object.keys(labels) : (labels[name] ?? [])))
-  return [...new Set(texts)].sort()
+  return [...new Set<string>(texts)].sort()
 }
 
 function blockOf(disk, series) {
