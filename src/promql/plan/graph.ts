@@ -67,7 +67,8 @@ export class PlanGraph {
     const dropsNames = leaf.work.kind === 'range' || leaf.work.mode === 'time' || leaf.work.mode === 'startTime'
     // Series that may be equal without their names must be checked first
     if (dropsNames && !leaf.sameName && !this.features.delayedNameRemoval) return null
-    const aggregate = leafAggregateOf(body)
+    const isOfSelector = source === of && !dropsNames && (leaf.operations ?? []).length === 0
+    const aggregate = leafAggregateOf(body, { isOfSelector })
     if (aggregate === null) return null
     const { op, k, without, grouping } = aggregate
     // Series that differ only in type or unit become equal too, and topk and bottomk would return both

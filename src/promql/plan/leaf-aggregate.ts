@@ -6,20 +6,23 @@ import type { NodeBody } from './node.ts'
 
 const dividedOps: ReadonlySet<string> = new Set(['sum', 'avg', 'count', 'group', 'min', 'max'])
 
-/** Null if the aggregation needs all series in one place. */
-export function leafAggregateOf({
-  op,
-  param,
-  grouping,
-  without,
-  spans,
-}: NodeBody & { kind: 'aggregate' }): LeafAggregate | null {
+/**
+ * Null if the aggregation needs all series in one place.
+ * @param isOfSelector whether its operand is a plain selector, whose series keep their names.
+ */
+export function leafAggregateOf(
+  { op, param, grouping, without, spans }: NodeBody & { kind: 'aggregate' },
+  { isOfSelector = false } = {},
+): LeafAggregate | null {
   let k = 0
   if (op === 'topk' || op === 'bottomk') {
     if (param === null || param.kind !== 'number' || !(param.value >= 1 && param.value < 2 ** 31)) return null
     k = param.value
   } else if (!dividedOps.has(op)) return null
-  // Names that are removed later count as absent here, but topk and bottomk keep the labels
-  if (grouping.some(isMetadataLabel)) return null
+
+  // A leaf still has the names that are removed later, so it would group by them. A selector removes none, and
+  // `count by (__name__)` is often asked of all series
+  const countsByName = isOfSelector && op === 'count'
+  if (grouping.some(isMetadataLabel) && !countsByName) return null
   return { op: op as LeafAggregate['op'], grouping, without, k, exprSpan: spans.list[1]!, span: spans.list[0]! }
 }

@@ -87,6 +87,24 @@ it('gives the same series, annotations and statistics as the coordinator', () =>
 })
 
 it.each([
+  'count by (__name__) ($)',
+  'count by (__name__, job) ($)',
+  'count without (__name__, i) ($)',
+  'topk(1, count by (__name__) ($))',
+  'abs(count by (__name__) ($))',
+])('%s of a selector gives the same as in the coordinator', (text) => {
+  for (const delayedNameRemoval of [false, true]) {
+    for (const times of [{}, { startMs: 600_000, endMs: 600_000, stepMs: 0 }]) {
+      const options = { ...times, features: { delayedNameRemoval } }
+      const wanted = outcome(text.replace('$', '{i=~".+"} unless none'), options)
+      expect(outcome(text.replace('$', '{i=~".+"}'), options)).toEqual(wanted)
+    }
+  }
+})
+
+it.each([
+  ['count by (__name__) ({i=~".+"})', 0],
+  ['count by (__name__) (rate(x[5m]))', 3],
   ['sum(rate(x[5m]) * 8)', 0],
   ['sum by (job) (clamp_min(time() - x, 0) > 5)', 0],
   ['sum(histogram_count(rate(h[5m])))', 0],
