@@ -56,13 +56,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   }
   const log = workerLogger(send, { worker: setup.worker })
 
-  // The main thread may reuse a response with label names or values until this worker's stamp changes
-  const labelStamps = new Int32Array(setup.labelStamps)
-  const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
-  const onLosses = (losses: readonly Loss[]): void => {
-    onChange()
-    send({ kind: 'losses', losses })
-  }
+  const { onChange, onLosses } = labelChanges(setup, send)
 
   // The head, which all shards of this worker share. A shard's manifest lists its blocks and its losses: the time
   // ranges in which it may lack samples.
@@ -100,13 +94,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
   const isInHive = setup.hive !== undefined
   const deletions = new BlockDeletions({ ...commonDeps, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
-  const queryPool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
-  const { selections } = threadCaches
-  const loan = new CacheLoan(queryPool, { index: setup.worker, count: setup.workers ?? 1 }, [
-    blocks.borrower,
-    { cache: selections, ownBytes: selections.bytesMax, wantedBytes: usualBytes.selections },
-  ])
-  const memory = new ThreadMemory(queryPool, ports.collectGarbage, ports.bufferBytes, loan)
+  const memory = threadMemory(setup, ports, blocks)
   const compaction = new BlockCompaction({
     ...commonDeps,
     memory,
@@ -129,7 +117,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
 
   // `openShards` applies records to the entries of `shards`, and decides when each is cut and saved
   const metrics = new MetricsRegistry()
-  const recent = new RecentSamples(head, clock, { isInHive: setup.hive !== undefined })
+  const recent = new RecentSamples(head, clock, { isInHive })
   const openShards = new WorkerShards({
     ...commonDeps,
     head,
@@ -223,7 +211,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     if (hasFailed) return
     // Queries that fix their view of the head from now on must see these records
     if (message.kind === 'records') head.views.advance()
-    queryPool.setHeadBytes(setup.worker, headBytes(head))
+    memory.pool.setHeadBytes(setup.worker, headBytes(head))
     memory.limitCaches()
     if (message.kind === 'request') dispatcher.take(message, state)
     else openShards.onMessage(message)
@@ -232,6 +220,31 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     if (message.kind === 'caughtUp' && !openShards.isReplaying) warmUp.start()
   }
   port.onMessage((message) => receive(message as ToWorker, 'idle'))
+}
+
+/** The main thread may reuse a response with label names or values until this worker's stamp changes. */
+function labelChanges(
+  setup: WorkerSetup,
+  send: (message: FromWorker) => void,
+): Readonly<{ onChange: () => void; onLosses: (losses: readonly Loss[]) => void }> {
+  const labelStamps = new Int32Array(setup.labelStamps)
+  const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
+  const onLosses = (losses: readonly Loss[]): void => {
+    onChange()
+    send({ kind: 'losses', losses })
+  }
+  return { onChange, onLosses }
+}
+
+/** The memory of queries in this thread, from which its caches borrow. */
+function threadMemory(setup: WorkerSetup, ports: WorkerPorts, blocks: WorkerBlocks): ThreadMemory {
+  const pool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
+  const { selections } = threadCaches
+  const loan = new CacheLoan(pool, { index: setup.worker, count: setup.workers ?? 1 }, [
+    blocks.borrower,
+    { cache: selections, ownBytes: selections.bytesMax, wantedBytes: usualBytes.selections },
+  ])
+  return new ThreadMemory(pool, ports.collectGarbage, ports.bufferBytes, loan)
 }
 
 function lateHistogram(metrics: MetricsRegistry): HistogramMetric {
