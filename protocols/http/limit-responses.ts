@@ -15,6 +15,10 @@ export type LimitsResponse = Readonly<{
    * The memory of queries: its limit, with what they may borrow from the head, and its use; then numbers of queries.
    */
   queries: Readonly<{ limitBytes: number; reservedBytes: number; waiting: number; waits: number; refusals: number }>
+  /** The series in memory, including ended ones, at the moment at which `limits` were counted. */
+  series: number
+  /** Whether this node has only some shards, from which the numbers of series are projected. */
+  isEstimate: boolean
   /** The fullest first. */
   limits: readonly LimitUse[]
   /** The newest first. */

@@ -1,4 +1,6 @@
 // The responses of /api/promhive/storage*: what takes the space of one server's or node's disk, and how long it lasts.
+import type { RulePreview } from './retention-preview.ts'
+import type { RetentionRulesStatus } from './retention-rules.ts'
 
 export type SpaceKind = 'blocks' | 'denseBlocks' | 'head' | 'log' | 'snapshots' | 'bucketCache' | 'other'
 
@@ -19,8 +21,14 @@ export type StorageData = Readonly<{
   oldestMs: number | null
   /** 0 means no limit. A percentage is given in bytes. */
   retention: Readonly<{ timeMs: number; sizeBytes: number }>
-  /** Estimates; null if there are too few recent blocks. */
+  /** Estimates; null if no samples arrive, and no block is recent. */
   forecast: StorageForecast | null
+  /** One for each retention rule, and one for the other series, unless a rule matches all. */
+  rules: readonly RulePreview[]
+  /** Null without `--storage.retention.file`. */
+  rulesStatus: RetentionRulesStatus | null
+  /** The same rules as a file, without its comments. */
+  rulesText: string | null
   /** The blocks, oldest first. Overlapping ones share a period, and so do neighbours if there are very many. */
   periods: readonly BlockPeriod[]
   /** Null without `--storage.dense-after`. */
@@ -46,8 +54,12 @@ export type StorageForecast = Readonly<{
   roomBytes: number | null
   /** The limit that is reached first. `disk` means that the disk fills up. */
   limit: 'time' | 'size' | 'disk' | 'none'
-  /** The retention time that fits into `roomBytes`. */
+  /**
+   * The retention time that fits into `roomBytes`. With the limit `size`, the history that is always kept: blocks are
+   * removed whole, so it swings between this and `keepsMsMax`.
+   */
   fitsMs: number | null
+  keepsMsMax: number | null
   /** With the limit `disk`, the time until only the reserve is left. */
   fullInMs: number | null
 }>
@@ -86,4 +98,18 @@ export type StorageContentsData = Readonly<{
   skippedBlocks: number
   /** The size of the plain blocks now, and as dense blocks. Null for tenants, and with too few samples. */
   dense: Readonly<{ plainBytes: number; denseBytes: number }> | null
+}>
+
+/** What retention rules would do. */
+export type RetentionPreviewData = Readonly<{
+  nowMs: number
+  /** Each names its line. With problems, there are no rules and no forecast. */
+  problems: readonly string[]
+  warnings: readonly string[]
+  /** The general retention that the figures assume: the server's, unless a rule needs a longer one. 0 for none. */
+  generalMs: number
+  rules: readonly RulePreview[]
+  /** With these rules, and with the server's own. */
+  forecast: StorageForecast | null
+  presentForecast: StorageForecast | null
 }>

@@ -72,6 +72,7 @@ async function queries(ask: Ask): Promise<void> {
   await ask('GET /api/promhive/cardinality/unused')
   await ask('GET /api/promhive/storage')
   await ask('GET /api/promhive/storage/contents')
+  await ask('GET /api/promhive/storage/preview', { rules: `rules: [{ match: up, time: 7d }]` })
 
   const rules = stringify({ groups: [{ name: 'shop', rules: [exampleRule] }] })
   await ask('GET /api/promhive/backtest', { start: String(nowSeconds() - 60), rules })

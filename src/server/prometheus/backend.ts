@@ -170,18 +170,10 @@ function cardinalityBackend(
 
 /** Imports the code that measures the disk when it is first needed. */
 function storageBackend(deps: BackendDependencies, series: ApiBackend['series']): ApiBackend['storage'] {
-  const open = onFirstUse(async () => {
-    const { UsageReports } = await import('../storage/usage-reports.ts')
-    return new UsageReports({
-      storage: deps.storage(),
-      disk: deps.disk,
-      clock: deps.clock,
-      dataDirectory: deps.settings.dataDirectory,
-      reserving: (signal, work) => series.reserving(signal, 'try again later', work),
-    })
-  })
+  const open = onFirstUse(async () => (await import('./storage-backend.ts')).usageReports(deps, series))
   return {
-    usage: async () => (await open()).usage(),
+    usage: async (signal) => (await open()).usage(signal),
+    preview: async (file, signal) => (await open()).preview(file, signal),
     metrics: async (signal) => (await open()).metrics(signal),
     contents: async ({ scope = [] }, signal) => (await open()).contents(scope, signal),
   }

@@ -76,6 +76,8 @@ export async function limitStatus(
   return {
     memory: budget.limitBytes === Infinity ? null : { ...budget, headUsedBytes: total('bytes') },
     queries: workers.queryMemory.status(),
+    series: whole(total('series')),
+    isEstimate: total('shards') < shards,
     limits: limits.filter(({ by }, i) => i < limitsShownMax || by === byTotal || by === byMemory),
     refusals: refusals.sort((a, b) => b.lastMs - a.lastMs),
   }

@@ -1,22 +1,43 @@
 // Answers the requests of the page Storage. Nothing is measured before a request, and one measurement of each kind
 // runs at a time, however many pages are open.
-import type { ConversionProgress, StorageContentsData, StorageData } from '../../../protocols/http/storage-responses.ts'
+import type {
+  ConversionProgress,
+  DirectoryUsage,
+  RetentionPreviewData,
+  StorageContentsData,
+  StorageData,
+} from '../../../protocols/http/storage-responses.ts'
+import { printRetentionRules } from '../../config/retention/print-rules.ts'
+import { parseRetentionRules } from '../../config/retention/rules-file.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
-import { smallest } from '../../core/base/extremes.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
 import { Serial } from '../../core/base/serial.ts'
 import { takeSlices } from '../../core/base/slices.ts'
+import { printDuration } from '../../core/model/duration.ts'
 import { matchersKey, type Matcher } from '../../core/model/matcher.ts'
+import { checkPatterns } from '../../core/model/matching.ts'
+import {
+  noRetentionRules,
+  rulesKey,
+  type RetentionRule,
+  type RetentionRules,
+} from '../../core/model/retention-rules.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { reserveBytes, spareBytes } from '../../core/ports/disk-reserve.ts'
 import type { Disk, DiskSpace } from '../../core/ports/disk.ts'
+import { printProblem } from '../../core/schema/problem.ts'
 import type { ConversionStatus } from '../../storage/retention/dense-conversion.ts'
 import { measureDirectory } from '../../storage/retention/usage/directory-usage.ts'
-import { forecast } from '../../storage/retention/usage/forecast.ts'
+import { forecast, type ForecastFacts } from '../../storage/retention/usage/forecast.ts'
+import { idleRuleWarnings } from '../../storage/retention/usage/idle-rules.ts'
+import type { RetentionPolicy } from '../../storage/retention/usage/lifetimes.ts'
 import { coarsened, periodsOf } from '../../storage/retention/usage/periods.ts'
+import { previewRules } from '../../storage/retention/usage/rule-preview.ts'
 import { usageOperations, type WorkerUsage } from '../../storage/shards/shared/usage-operations.ts'
 import { blockRanges, retentionBytes } from '../../storage/tsdb/compact/plan.ts'
 import { estimateContents } from '../../storage/tsdb/sampling/contents.ts'
-import type { StoredMetric } from '../../web/api/prometheus/usage/storage-routes.ts'
+import type { StoredGroups } from '../../storage/tsdb/sampling/stored-groups.ts'
+import type { StoredMetric, TriedFile } from '../../web/api/prometheus/usage/storage-routes.ts'
 import type { Storage } from './storage.ts'
 
 export type UsageDependencies = Readonly<{
@@ -26,7 +47,17 @@ export type UsageDependencies = Readonly<{
   dataDirectory: string
   /** Runs work with a reservation of query memory. */
   reserving: <T>(signal: Cancellation, work: (reservation: Cancellation) => Promise<T>) => Promise<T>
+  /** The length up to which blocks are merged under a general retention. */
+  maxBlockMs: (generalMs: number) => number
+  /** Those about the server's own file of retention rules. */
+  fileWarnings: () => readonly string[]
+  /** Warns of retention rules that are shorter than the windows of recording and alerting rules. */
+  windowWarnings: (rules: readonly RetentionRule[]) => readonly string[]
+  hasSeries: (matchers: readonly Matcher[], signal: Cancellation) => Promise<boolean>
 }>
+
+type Measurement = Pick<WorkerUsage, 'blocks' | 'headFromMs'> &
+  Readonly<{ facts: ForecastFacts; directory: DirectoryUsage; space: DiskSpace | null }>
 
 const periodsMax = 200
 const namesMax = 10
@@ -35,7 +66,7 @@ const cachedScopesMax = 100
 export class UsageReports {
   readonly #deps: UsageDependencies
   readonly #sampling = new Serial()
-  #measuring: Promise<StorageData> | null = null
+  #measuring: Promise<Measurement> | null = null
   /** The estimates for a list of blocks, by scope. */
   #cache = { blocks: '', byScope: new Map<string, StorageContentsData>() }
 
@@ -43,8 +74,28 @@ export class UsageReports {
     this.#deps = deps
   }
 
-  usage(): Promise<StorageData> {
-    return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = null)))
+  async usage(signal: Cancellation): Promise<StorageData> {
+    const { storage, fileWarnings } = this.#deps
+    const { facts, directory, space, blocks, headFromMs } = await this.#measured()
+    const periods = periodsOf(blocks)
+    const oldestMs = Math.min(headFromMs, periods[0]?.startMs ?? Infinity)
+    const { retentionRules } = storage.settings
+    const status = storage.retentionRules.status()
+    return {
+      nowMs: facts.nowMs,
+      isInHive: storage.hive !== null,
+      hasBucket: storage.shipping !== null,
+      disk: space && fullnessOf(space),
+      directory,
+      oldestMs: oldestMs === Infinity ? null : oldestMs,
+      retention: { timeMs: facts.policy.generalMs, sizeBytes: facts.sizeBytes },
+      forecast: forecast(facts),
+      rules: previewRules(facts),
+      rulesStatus: status && { ...status, warnings: [...fileWarnings(), ...(await this.#warnings(facts, signal))] },
+      rulesText: retentionRules === undefined ? null : printRetentionRules(retentionRules),
+      periods: coarsened(periods, periodsMax),
+      conversion: progressOf(storage.conversion),
+    }
   }
 
   /** @param scope a tenant's matchers; empty for all series. */
@@ -87,45 +138,107 @@ export class UsageReports {
     }
   }
 
-  async #measure(): Promise<StorageData> {
+  /** What the rules of a file would do, in place of the server's own. */
+  async preview({ name, text }: TriedFile, signal: Cancellation): Promise<RetentionPreviewData> {
+    const { storage, clock, reserving } = this.#deps
+    const { retentionMs } = storage.settings.blocks
+    // A rule that is too long is no problem here: the user learns what raising the general retention would cost
+    const { rules: tried, problems, warnings } = parseRetentionRules(text, { path: name, generalMs: 0 })
+    const nowMs = clock.nowMs()
+    if (tried === null) {
+      const nothing = { warnings: [], rules: [], forecast: null, presentForecast: null }
+      return { ...nothing, nowMs, problems: problems.map(printProblem), generalMs: retentionMs }
+    }
+    checkPatterns(tried.rules.flatMap(({ matchers }) => matchers))
+
+    const generalMs = retentionMs === 0 ? 0 : largest([retentionMs, ...tried.rules.map(({ timeMs }) => timeMs)])
+    const policy = { ...this.#policyOf(tried), generalMs }
+    const { facts: present } = await this.#measured()
+    const stored = await reserving(signal, (reservation) => this.#storedBy(tried.rules, reservation))
+    const facts = { ...present, policy, stored }
+    return {
+      nowMs,
+      problems: [],
+      warnings: [
+        ...(storage.shipping === null ? [] : ['a server with a bucket refuses retention rules']),
+        ...(generalMs > retentionMs ? [raiseAdvice(retentionMs, generalMs)] : []),
+        ...warnings,
+        ...(await this.#warnings(facts, signal)),
+      ],
+      generalMs,
+      rules: previewRules(facts),
+      forecast: forecast(facts),
+      presentForecast: forecast(present),
+    }
+  }
+
+  /** The retention if the server's file had these rules from now on. */
+  #policyOf({ rules, delayMs }: RetentionRules): RetentionPolicy {
+    const { storage, clock, maxBlockMs } = this.#deps
+    const { sets } = storage.retentionRules
+    const status = storage.retentionRules.status()
+    const isNew = rulesKey(rules) !== rulesKey(sets.at(-1)!)
+    // Nobody knows when a hold of all blocks ends, so the forecast must not count on the rules
+    const isHeld = !isNew && status?.holds.some(({ blocks }) => blocks === null) === true
+    const delayEndMs = isNew ? clock.nowMs() + delayMs : (status?.waiting?.untilMs ?? -Infinity)
+    return {
+      generalMs: storage.settings.blocks.retentionMs,
+      rules,
+      earlier: isHeld ? [[]] : sets,
+      delayEndMs: isHeld ? Infinity : delayEndMs,
+      blockLengthsFor: (generalMs) => blockRanges(storage.chunkRangeMs, maxBlockMs(generalMs)),
+    }
+  }
+
+  async #warnings({ policy: { rules }, stored }: ForecastFacts, signal: Cancellation): Promise<string[]> {
+    const { windowWarnings, hasSeries } = this.#deps
+    const idle = await idleRuleWarnings(rules, stored, {
+      measure: (others) => this.#storedBy(others),
+      hasSeries: (matchers) => hasSeries(matchers, signal),
+    })
+    return [...idle, ...windowWarnings(rules)]
+  }
+
+  #storedBy(rules: readonly RetentionRule[], signal?: Cancellation): Promise<StoredGroups> {
+    const { storedSeries, conversion } = this.#deps.storage
+    const grouping = { kind: 'firstMatch', selectors: rules.map(({ matchers }) => matchers) } as const
+    return storedSeries.measure({ grouping, estimatesDense: conversion.afterMs > 0 }, signal)
+  }
+
+  #measured(): Promise<Measurement> {
+    return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = null)))
+  }
+
+  async #measure(): Promise<Measurement> {
     const { storage, disk, clock, dataDirectory } = this.#deps
+    const policy = this.#policyOf(storage.settings.retentionRules ?? noRetentionRules)
+    const stored = await this.#storedBy(policy.rules)
     const { blocks, headBytes, headFromMs } = await this.#ofWorkers()
     const denseBlocks = new Set(blocks.filter(({ isDense }) => isDense).map(({ ulid }) => ulid))
     const directory = (await takeSlices(measureDirectory(disk, dataDirectory, denseBlocks), clock))!.value
     const space = disk.space(dataDirectory)
 
     const options = storage.settings.blocks
-    const retention = {
-      timeMs: options.retentionMs,
+    const facts = {
+      nowMs: clock.nowMs(),
+      stored,
+      policy,
       sizeBytes: retentionBytes(options.retentionBytes, options.retentionPercentage, space?.totalBytes ?? 0),
+      denseAfterMs: storage.conversion.afterMs,
+      usedBytes: Object.values(directory.bytes).reduce((sum, bytes) => sum + bytes),
+      linkedBytes: directory.linkedBytes,
+      headAndLogBytes: headBytes + storage.logFiles.size().bytes,
+      spareBytes: spareBytes(disk, dataDirectory),
     }
-    const nowMs = clock.nowMs()
-    const periods = periodsOf(blocks)
-    const oldestMs = Math.min(headFromMs, periods[0]?.startMs ?? Infinity)
-    return {
-      nowMs,
-      isInHive: storage.hive !== null,
-      hasBucket: storage.shipping !== null,
-      disk: space && fullnessOf(space),
-      directory,
-      oldestMs: oldestMs === Infinity ? null : oldestMs,
-      retention,
-      forecast: forecast({
-        ...retention,
-        nowMs,
-        // While a hive imports a foreign block, its samples are there twice
-        blocks: blocks.filter(({ shard }) => shard !== null || storage.hive?.importsBlocks !== true),
-        longestBlockMs: blockRanges(storage.chunkRangeMs, options.maxBlockMs).at(-1)!,
-        denseAfterMs: storage.conversion.afterMs,
-        usedBytes: Object.values(directory.bytes).reduce((sum, bytes) => sum + bytes),
-        linkedBytes: directory.linkedBytes,
-        headAndLogBytes: headBytes + storage.logFiles.size().bytes,
-        spareBytes: spareBytes(disk, dataDirectory),
-      }),
-      periods: coarsened(periods, periodsMax),
-      conversion: progressOf(storage.conversion),
-    }
+    return { facts, directory, space, blocks, headFromMs }
   }
+}
+
+function raiseAdvice(presentMs: number, neededMs: number): string {
+  return (
+    `these rules need a general retention of ${printDuration(neededMs)}, but the server has ${printDuration(presentMs)}. ` +
+    'Raise --storage.tsdb.retention.time, or storage.tsdb.retention.time in the configuration. The figures assume that'
+  )
 }
 
 function fullnessOf({ freeBytes, totalBytes, rootBytes = 0 }: DiskSpace): StorageData['disk'] {

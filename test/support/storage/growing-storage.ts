@@ -1,6 +1,7 @@
 // A storage with the usual lengths of chunks and blocks, which gets hours or weeks of samples in virtual time.
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { labelsFromObject } from '../../../src/core/model/labels.ts'
+import { promisesOnly, simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { smallWorld, StorageWorld } from './world.ts'
 
@@ -27,10 +28,13 @@ export async function growingStorage({ intervalMs = 60_000, blocks = {}, startMs
   const world = new StorageWorld(simulatedDisk(rng), startMs, {
     ...smallWorld,
     samplesPerChunk: 120,
+    sliceMs: 8,
+    snapshotTailUs: 10_000,
     chunkRangeMs: 2 * hourMs,
     blocks: { ...smallWorld.blocks, maxBlockMs: 31 * dayMs, ...blocks },
     ...options,
   })
+  world.clock = simulatedClock(startMs, promisesOnly())
   const storage = await world.open()
   let series = []
 

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { printRetentionRules } from '../../../src/config/retention/print-rules.ts'
 import { parseRetentionRules } from '../../../src/config/retention/rules-file.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { ruleFinder } from '../../../src/core/model/retention-rules.ts'
@@ -64,4 +65,11 @@ it('is refused beside a bucket', () => {
   expect(JSON.stringify(parseServeFlags(['--storage.retention.file=r.yml', '--objstore.config-file=b.yml']))).toContain(
     'cannot be used with a bucket',
   )
+})
+
+it.each([`{job='it', path=~"a\\\\.b # c"}`, '{job="a",\n  team="b"}', ''])('reads the printed rule for %j', (match) => {
+  const read = (source: string) => parseRetentionRules(source, { path: '', generalMs: 0 }).rules
+  const rules = read(JSON.stringify({ rules: [{ ...(match !== '' && { match }), time: '36h' }], delay: '1h' }))!
+  expect(rules.rules).toHaveLength(1)
+  expect(read(printRetentionRules(rules))).toEqual(rules)
 })

@@ -1,23 +1,25 @@
-// Predicts how the blocks grow, and which limit they reach first.
+// Predicts how the blocks grow, and which limit they reach first. Each group of series has its own growth (growth.ts)
+// and its own lifetime (lifetimes.ts).
 //
-//   growth = samples in the newest day of blocks × bytes per sample in the newest week
+// Blocks go whole, so both the space and the history swing. A disk must have room for the peaks of the space, and a
+// user can rely only on the troughs of the history:
 //
-// The day follows new targets quickly. Its own bytes would overstate the growth, because its blocks are not merged yet,
-// and each repeats all labels. The history of the free space would be no better: it shows no growth once retention
-// removes blocks, and it includes other programs.
+//   space under a time limit     /|/|/|/|   time + one block        history under a size limit   /|/|/|   what fits
+//                               /           time                                                /         less one block
 import type { StorageForecast } from '../../../../protocols/http/storage-responses.ts'
 import { largest } from '../../../core/base/extremes.ts'
-import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
 import { sumOfBytes } from '../../tsdb/sampling/draw.ts'
-import { periodsOf } from './periods.ts'
+import { partOf, type StoredGroups } from '../../tsdb/sampling/stored-groups.ts'
+import { measureGrowth, type Growth } from './growth.ts'
+import { blockCounter, blockLengthAt, lifetimesOf, type Lifetime, type RetentionPolicy } from './lifetimes.ts'
 
 export type ForecastFacts = Readonly<{
   nowMs: number
-  blocks: readonly BlockFacts[]
-  /** The retention's limits; 0 for none. */
-  timeMs: number
+  /** Grouped by the policy's rules. */
+  stored: StoredGroups
+  policy: RetentionPolicy
+  /** The retention's limit; 0 for none. */
   sizeBytes: number
-  longestBlockMs: number
   /** 0 if new blocks stay plain. */
   denseAfterMs: number
   /** The whole data directory. */
@@ -31,94 +33,204 @@ export type ForecastFacts = Readonly<{
 }>
 
 const dayMs = 86_400_000
-const weekMs = 7 * dayMs
-/** A day, less the gaps that imported blocks have between them. */
-const coveredMsMin = 0.95 * dayMs
+/** Later times are all reported as this one. */
+const horizonMs = 1000 * 365 * dayMs
+/** The head has up to one and a half of the shortest blocks, and the log a third of one. */
+const inHeadBlocks = 1.5
+const inLogBlocks = 1 / 3
+const logBytesPerSample = 4
 
-/** Null if there are too few recent blocks. */
+/** Null if no series gets samples, and no block is recent. */
 export function forecast(facts: ForecastFacts): StorageForecast | null {
-  const { blocks, timeMs, sizeBytes, longestBlockMs, denseAfterMs, usedBytes, headAndLogBytes, spareBytes } = facts
-  const growth = measureGrowth(facts)
-  if (growth === null) return null
+  const { stored, policy, sizeBytes, usedBytes, linkedBytes, spareBytes } = facts
+  const model = new DiskModel(facts)
+  const samplesPerMs = model.sum(({ samplesPerMs }) => samplesPerMs)
+  if (samplesPerMs === 0) return null
 
-  // The newest samples are in plain blocks, and all others have their final size
-  const plainRate = growth.samplesPerMs * growth.plainBytesPerSample
-  const finalRate = growth.samplesPerMs * growth.bytesPerSample
-  const plainBytes = plainRate * denseAfterMs
-  const bytesFor = (ms: number): number =>
-    ms < denseAfterMs ? plainRate * ms : plainBytes + finalRate * (ms - denseAfterMs)
-  const timeFor = (bytes: number): number =>
-    bytes < plainBytes ? bytes / plainRate : denseAfterMs + (bytes - plainBytes) / finalRate
+  // The head and the log of a new server have yet to reach their size
+  const shortestBlockMs = policy.blockLengthsFor(policy.generalMs)[0]!
+  const usualHeadAndLogBytes =
+    shortestBlockMs *
+    (inHeadBlocks * model.sum(({ bytesPerMs }) => bytesPerMs) + inLogBlocks * samplesPerMs * logBytesPerSample)
+  const headGrowthBytes = stored.blocks.length === 0 ? Math.max(0, usualHeadAndLogBytes - facts.headAndLogBytes) : 0
 
-  // The size of the blocks at each limit. A block expires only when all of it is older than the retention time.
-  const reusableBytes = Math.max(0, sumOfBytes(blocks) - facts.linkedBytes)
+  // The size of the blocks at each limit
+  const reusableBytes = Math.max(0, sumOfBytes(stored.blocks) - linkedBytes)
   const atLimit = {
-    time: timeMs > 0 ? bytesFor(timeMs + longestBlockMs) : Infinity,
-    size: sizeBytes > 0 ? Math.max(0, sizeBytes - headAndLogBytes) : Infinity,
-    disk: Math.max(0, reusableBytes + spareBytes),
+    time: model.bytesOfHistory(policy, Infinity),
+    size: sizeBytes > 0 ? Math.max(0, sizeBytes - facts.headAndLogBytes - headGrowthBytes) : Infinity,
+    disk: Math.max(0, reusableBytes + spareBytes - headGrowthBytes),
   }
-  const first = (['time', 'size', 'disk'] as const).reduce((a, b) => (atLimit[b] < atLimit[a] ? b : a))
   const roomBytes = Math.min(atLimit.size, atLimit.disk)
-  const otherBytes = Math.max(0, usedBytes - reusableBytes)
+  const otherBytes = Math.max(0, usedBytes - reusableBytes) + headGrowthBytes
+
+  // The disk may also fill on the way to a size that fits, such as while new rules wait for their delay
+  const fullInMs = model.timeUntilFull(atLimit.size)
+  const first = atLimit.size < atLimit.time ? 'size' : 'time'
+  const withoutDisk = atLimit[first] === Infinity ? 'none' : first
+  const limit = fullInMs === null ? withoutDisk : 'disk'
+
+  const sizeKeeps = limit === 'size' ? model.historyWithin(roomBytes) : null
+  const fittingTimeMs = roomBytes === Infinity ? null : model.retentionWithin(roomBytes)
+  const bytesPerMs = model.finalBytesPerMs()
   return {
-    bytesPerDay: Math.round(finalRate * dayMs),
-    bytesPerSample: growth.bytesPerSample,
+    bytesPerDay: Math.round(bytesPerMs * dayMs),
+    bytesPerSample: bytesPerMs / samplesPerMs,
     neededBytes: roundedOrNull(atLimit.time + otherBytes),
     roomBytes: roundedOrNull(roomBytes + otherBytes),
-    limit: atLimit[first] === Infinity ? 'none' : first,
-    fitsMs: roundedOrNull(retentionWithin(timeFor(roomBytes), facts)),
-    fullInMs: first === 'disk' ? Math.round(Math.max(0, spareBytes) / finalRate) : null,
+    limit,
+    fitsMs: sizeKeeps?.leastMs ?? fittingTimeMs,
+    keepsMsMax: sizeKeeps?.mostMs ?? null,
+    fullInMs,
   }
 }
 
-/** Leaves room for the block that is about to expire. A shorter retention has proportionally shorter blocks. */
-function retentionWithin(historyMs: number, { timeMs, longestBlockMs }: ForecastFacts): number {
-  return timeMs > 0 ? (historyMs * timeMs) / (timeMs + longestBlockMs) : historyMs
+/** What each group's blocks will take at most, by its key; Infinity if they grow without a limit. */
+export function neededBytesByGroup(facts: ForecastFacts): number[] {
+  return new DiskModel(facts).bytesByGroup(lifetimesOf(facts.policy), Infinity)
 }
 
 const roundedOrNull = (value: number): number | null => (Number.isFinite(value) ? Math.round(value) : null)
 
-type Growth = Readonly<{ samplesPerMs: number; plainBytesPerSample: number; bytesPerSample: number }>
+/** The stored samples of one group that go together. */
+type Piece = { readonly lifetime: Lifetime; readonly isDense: boolean; startMs: number; endMs: number; bytes: number }
 
-function measureGrowth({ nowMs, blocks, timeMs, sizeBytes, denseAfterMs, usedBytes }: ForecastFacts): Growth | null {
-  // A wrong clock may have left blocks of the future
-  const past = blocks.filter(({ startMs, samples }) => startMs < nowMs && samples > 0)
-  const newest = (some: readonly BlockFacts[], lengthMs: number): Totals =>
-    totalsBefore(some, Math.min(nowMs, largest(some.map(({ endMs }) => endMs))), lengthMs)
+class DiskModel {
+  readonly #facts: ForecastFacts
+  /** By the key of the group. */
+  readonly #growths: readonly Growth[]
 
-  // With tight limits, there will never be a whole day of blocks
-  const { coveredMs } = totalsBefore(past, nowMs, weekMs)
-  const isHalfFull = (timeMs > 0 && coveredMs >= timeMs / 2) || (sizeBytes > 0 && usedBytes >= sizeBytes / 2)
-  if (coveredMs === 0 || (coveredMs < coveredMsMin && !isHalfFull)) return null
-
-  const bytesPerSample = (some: readonly BlockFacts[]): number => {
-    const { bytes, samples } = newest(some, weekMs)
-    return bytes / samples
+  constructor(facts: ForecastFacts) {
+    this.#facts = facts
+    this.#growths = lifetimesOf(facts.policy).map(({ key }) => measureGrowth(facts.stored, key, facts.nowMs))
   }
-  const { plain = past, dense = past } = Object.groupBy(past, ({ isDense }) => (isDense ? 'dense' : 'plain'))
-  const becomesDense = denseAfterMs > 0 && (timeMs === 0 || denseAfterMs < timeMs)
-  const day = newest(past, dayMs)
-  return {
-    samplesPerMs: day.samples / day.coveredMs,
-    plainBytesPerSample: bytesPerSample(plain),
-    bytesPerSample: bytesPerSample(becomesDense ? dense : plain),
+
+  sum(of: (growth: Growth) => number): number {
+    return this.#growths.reduce((sum, growth) => sum + of(growth), 0)
+  }
+
+  /** The growth once blocks are merged and converted. */
+  finalBytesPerMs(): number {
+    const { policy, denseAfterMs } = this.#facts
+    return lifetimesOf(policy).reduce((sum, { key, timeMs, stepMs }) => {
+      const { bytesPerMs, bytesPerBlock, denseShare } = this.#growths[key]!
+      const becomesDense = denseAfterMs > 0 && denseAfterMs < timeMs
+      return sum + bytesPerMs * (becomesDense ? denseShare : 1) + bytesPerBlock / stepMs
+    }, 0)
+  }
+
+  /** The most that blocks take when they reach back so far, at the present growth. */
+  bytesOfHistory(policy: RetentionPolicy, historyMs: number): number {
+    return this.bytesByGroup(lifetimesOf(policy), historyMs).reduce((sum, bytes) => sum + bytes)
+  }
+
+  bytesByGroup(lifetimes: readonly Lifetime[], historyMs: number): number[] {
+    const { denseAfterMs, policy } = this.#facts
+    const countBlocks = blockCounter(lifetimes, policy.blockLengthsFor(policy.generalMs)[0]!)
+    return lifetimes.map(({ key, timeMs, stepMs }) => {
+      const { bytesPerMs, bytesPerBlock, denseShare } = this.#growths[key]!
+      const keptMs = Math.min(historyMs, timeMs + stepMs)
+      if (bytesPerMs === 0) return 0
+      if (keptMs === Infinity) return Infinity
+
+      const plainMs = Math.min(keptMs, denseAfterMs || Infinity)
+      const sampleBytes = bytesPerMs * (plainMs + denseShare * (keptMs - plainMs))
+      return sampleBytes + bytesPerBlock * countBlocks(keptMs)
+    })
+  }
+
+  /** The longest general retention whose blocks fit. Rules of the same length change with it. */
+  retentionWithin(roomBytes: number): number {
+    const { policy } = this.#facts
+    const rules = policy.rules.map((rule) => (rule.timeMs === policy.generalMs ? { ...rule, timeMs: Infinity } : rule))
+    return longestTime((generalMs) => this.bytesOfHistory({ ...policy, rules, generalMs }, Infinity) <= roomBytes)
+  }
+
+  /** How far back a size limit keeps samples: just after it has removed a block, and just before. */
+  historyWithin(roomBytes: number): Readonly<{ leastMs: number; mostMs: number }> {
+    const { policy, stored } = this.#facts
+    const inBlocksMs = longestTime((historyMs) => this.bytesOfHistory(policy, historyMs) <= roomBytes)
+    const lengths = policy.blockLengthsFor(policy.generalMs)
+    const lifetimes = lifetimesOf(policy)
+    const merged = lengths.filter((ms) => ms <= blockLengthAt(lifetimes, inBlocksMs - ms))
+    // An imported block may be longer than any that a merge makes
+    const removedMs = largest([...merged, ...stored.blocks.map(({ startMs, endMs }) => endMs - startMs)])
+    // The head always has at least half of the shortest block
+    const inHeadMs = lengths[0]! / 2
+    return { leastMs: Math.max(0, inBlocksMs - removedMs) + inHeadMs, mostMs: inBlocksMs + inHeadMs }
+  }
+
+  /**
+   * The time until only the disk's reserve is left; null if that never happens.
+   * @param blockBytesMax what the size limit leaves for blocks.
+   */
+  timeUntilFull(blockBytesMax: number): number | null {
+    const { nowMs, stored, policy, spareBytes, linkedBytes } = this.#facts
+    if (spareBytes === Infinity) return null
+    const lifetimes = lifetimesOf(policy)
+    const general = lifetimes.at(-1)!
+    const pieces = piecesOf(stored, lifetimes)
+    const storedBytes = sumOfBytes(stored.blocks)
+
+    const isFullAfter = (elapsedMs: number): boolean => {
+      const atMs = nowMs + elapsedMs
+      const actual = (lifetime: Lifetime): Lifetime =>
+        atMs < lifetime.fromMs ? { ...general, key: lifetime.key } : lifetime
+      const oldBytes = pieces.reduce((sum, piece) => sum + this.#bytesLeft(piece, actual(piece.lifetime), atMs), 0)
+      const newBytes = this.bytesByGroup(lifetimes.map(actual), elapsedMs).reduce((sum, bytes) => sum + bytes)
+      const keptOldBytes = Math.min(oldBytes, Math.max(0, blockBytesMax - newBytes))
+      // Blocks with other links are the oldest ones, and their removal frees nothing
+      const freedBytes = Math.max(0, storedBytes - keptOldBytes - linkedBytes)
+      return Math.min(newBytes, blockBytesMax) - freedBytes > spareBytes
+    }
+
+    // The space does not grow steadily, so the search goes forward, in steps that are small beside their time
+    if (isFullAfter(0)) return 0
+    for (let elapsedMs = 60_000; elapsedMs < horizonMs; elapsedMs *= 1.03)
+      if (isFullAfter(elapsedMs)) return Math.round(elapsedMs)
+    return null
+  }
+
+  /** The most that a piece takes at a later time. */
+  #bytesLeft({ startMs, endMs, bytes, isDense }: Piece, lifetime: Lifetime, atMs: number): number {
+    const { key, timeMs, stepMs, isByRule } = lifetime
+    const { denseAfterMs } = this.#facts
+    const isKeptWhole = !isByRule && atMs < endMs + timeMs
+    const keptMs = endMs - (atMs - timeMs - stepMs)
+    const keptShare = isKeptWhole ? 1 : Math.max(0, Math.min(1, keptMs / Math.max(1, endMs - startMs)))
+    const becomesDense = !isDense && denseAfterMs > 0 && atMs >= endMs + denseAfterMs
+    return bytes * keptShare * (becomesDense ? this.#growths[key]!.denseShare : 1)
   }
 }
 
-/** `coveredMs` leaves out the times without blocks, in which the server was down. */
-type Totals = Readonly<{ bytes: number; samples: number; coveredMs: number }>
-
-/** A block that is partly within the time counts in proportion. */
-function totalsBefore(blocks: readonly BlockFacts[], untilMs: number, lengthMs: number): Totals {
-  const overlapMs = ({ startMs, endMs }: Pick<BlockFacts, 'startMs' | 'endMs'>): number =>
-    Math.max(0, Math.min(endMs, untilMs) - Math.max(startMs, untilMs - lengthMs))
-
-  let bytes = 0
-  let samples = 0
+/** A server may have tens of thousands of blocks, so those that end at about the same time are joined. */
+function piecesOf({ blocks }: StoredGroups, lifetimes: readonly Lifetime[]): Piece[] {
+  const piecesMax = 200
+  const spanMs = largest(blocks.map(({ endMs }) => endMs)) - (blocks[0]?.startMs ?? 0)
+  const pieces = new Map<string, Piece>()
   for (const block of blocks) {
-    const share = overlapMs(block) / Math.max(1, block.endMs - block.startMs)
-    bytes += share * block.bytes
-    samples += share * block.samples
+    const { startMs, endMs, isDense } = block
+    for (const lifetime of lifetimes) {
+      const bytes = partOf(block, lifetime.key)?.bytes
+      if (bytes === undefined) continue
+      const name = [lifetime.key, isDense, Math.floor((endMs * piecesMax) / spanMs)].join()
+      const piece = pieces.get(name) ?? { lifetime, isDense, startMs, endMs, bytes: 0 }
+      piece.endMs = Math.max(piece.endMs, endMs)
+      piece.bytes += bytes
+      pieces.set(name, piece)
+    }
   }
-  return { bytes, samples, coveredMs: periodsOf(blocks).reduce((sum, period) => sum + overlapMs(period), 0) }
+  return [...pieces.values()]
+}
+
+/** Searches for the longest time that fits. */
+function longestTime(fits: (ms: number) => boolean): number {
+  let low = 0
+  let high = horizonMs
+  while (high - low > 1000) {
+    const middle = (low + high) / 2
+    if (fits(middle)) low = middle
+    else high = middle
+  }
+  return Math.round(low)
 }

@@ -1,6 +1,7 @@
 // Measures the series, bytes and oldest sample of groups of series, in the heads and blocks of all storage workers of
 // this server or node. One measurement runs at a time. Blocks never change, so each is read once for a grouping.
 import type { Cancellation } from '../../../core/base/cancel.ts'
+import { largest } from '../../../core/base/extremes.ts'
 import { Serial } from '../../../core/base/serial.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -29,7 +30,7 @@ export type GroupsQuery = Readonly<{
   grouping: Grouping
   /** A tenant's matchers. Default: all series. */
   scope?: readonly Matcher[]
-  /** Whether parts of plain blocks get `denseBytes`. Default: no. */
+  /** Whether parts of the newest week's plain blocks get `denseBytes`. Default: no. */
   estimatesDense?: boolean
 }>
 
@@ -38,6 +39,7 @@ const headMeasuredMax = 2_000
 /** The parts of groups that stay in memory, about 150 bytes each. */
 const cachedPartsMax = 50_000
 const cachedQueriesMax = 8
+const weekMs = 7 * 86_400_000
 
 export class StoredSeries {
   readonly #deps: StoredSeriesDependencies
@@ -69,12 +71,14 @@ export class StoredSeries {
       .flatMap((usage) => usage.blocks)
       .filter(({ shard }) => shard !== null || hive?.importsBlocks !== true)
     const totalBytes = sumOfBytes(blocks)
+    const plainEndMs = largest(blocks.filter(({ isDense }) => !isDense).map(({ endMs }) => endMs))
+    const encodedFromMs = estimatesDense ? Math.min(plainEndMs, clock.nowMs()) - weekMs : Infinity
     const cacheKey = JSON.stringify([grouping, scope, estimatesDense])
     const cached = this.#cache.get(cacheKey)
     const read = new Map<string, BlockGroups>()
 
-    const readBlock = async ({ ulid, bytes }: BlockFacts): Promise<BlockGroups | null> => {
-      const options = blockOptions({ grouping, scope, estimatesDense }, bytes / totalBytes)
+    const readBlock = async ({ ulid, bytes, endMs }: BlockFacts): Promise<BlockGroups | null> => {
+      const options = blockOptions({ grouping, scope, estimatesDense: endMs > encodedFromMs }, bytes / totalBytes)
       const groups = cached?.get(ulid) ?? (await this.#read(ulid, options, signal))
       if (groups !== null) read.set(ulid, groups)
       return groups

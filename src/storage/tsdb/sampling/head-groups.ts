@@ -6,6 +6,7 @@ import { metricNameLabel } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
 import { sampleCount } from '../chunks/decode.ts'
+import type { ChunkData } from '../chunks/encode.ts'
 import { headChunks } from '../head/chunks.ts'
 import type { Head } from '../head/head.ts'
 import { selectSeries } from '../head/select.ts'
@@ -38,6 +39,8 @@ const chunkFrameBytes = 14
 const indexCost = { series: 24, label: 7 } as const
 /** A series has ended if it has had no sample for this long, and for two of its intervals. */
 const idleMsMin = 300_000
+/** Fewer samples in a chunk may be a burst. */
+const steadySamplesMin = 10
 
 /**
  * Takes a step for each series that it reads. It needs no view of the head: a series that is removed meanwhile has no
@@ -91,7 +94,7 @@ function measureSeries(head: Head, series: number, { nowMs, weight }: { nowMs: n
   const newestMs = chunks.at(-1)!.maxTime
   const stored = { ...emptyHeadPart, samples: weight * samples, bytes: weight * bytes, oldestMs }
 
-  const intervalMs = samples > 1 ? (newestMs - oldestMs) / (samples - 1) : 0
+  const intervalMs = intervalOf(chunks, samples)
   const hasEnded = head.isStaleSeries(series) || nowMs - newestMs > Math.max(idleMsMin, 2 * intervalMs)
   if (hasEnded) return stored
   if (intervalMs === 0) return { ...stored, repeatedBytes: weight * indexBytes }
@@ -107,6 +110,16 @@ function measureSeries(head: Head, series: number, { nowMs, weight }: { nowMs: n
     samplesPerMs: weight / intervalMs,
     bytesPerMs: (weight * bytesPerSample) / intervalMs,
   }
+}
+
+/** The shortest of the chunks' own, because a restart leaves a gap in one of them. 0 with a single sample. */
+function intervalOf(chunks: readonly ChunkData[], samples: number): number {
+  let intervalMs = samples > 1 ? (chunks.at(-1)!.maxTime - chunks[0]!.minTime) / (samples - 1) : 0
+  for (const { encoding, bytes, minTime, maxTime } of chunks) {
+    const count = sampleCount(encoding, bytes)
+    if (count >= steadySamplesMin) intervalMs = Math.min(intervalMs, (maxTime - minTime) / (count - 1))
+  }
+  return intervalMs
 }
 
 export const emptyHeadPart: HeadPart = {

@@ -116,7 +116,10 @@ function nearest(block: BlockFacts, candidates: readonly BlockFacts[]): BlockFac
 
 type Sums = { bytes: number; oldestMs: number; seriesByShard: Map<number | null, number> }
 
-function totalsOf(blocks: readonly GroupedBlock[], head: ReadonlyMap<GroupKey, HeadPart>): Map<GroupKey, GroupTotal> {
+export function totalsOf(
+  blocks: readonly GroupedBlock[],
+  head: ReadonlyMap<GroupKey, HeadPart>,
+): Map<GroupKey, GroupTotal> {
   const sums = new Map<GroupKey, Sums>()
   for (const [key, { bytes, oldestMs }] of head) sums.set(key, { bytes, oldestMs, seriesByShard: new Map() })
 

@@ -41,6 +41,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     storage: {
       usage: closed,
       metrics: closed,
+      preview: closed,
       contents: (_, signal) => backend.storage.contents({ scope: scope.matchers }, signal),
     },
     cluster: null,

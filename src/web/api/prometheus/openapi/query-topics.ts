@@ -142,6 +142,18 @@ export const diskSpace: ApiTopic = {
         'Estimates the ten largest metrics and jobs, and what dense blocks would save. A tenant gets only its own series.',
       response: data(typeNamed('StorageContentsData')),
     },
+    {
+      methods: ['GET', 'POST'],
+      path: '/api/promhive/storage/preview',
+      right: 'read',
+      summary: 'Try retention rules',
+      description: 'Estimates what retention rules would keep, remove and need. It changes nothing.',
+      parameters: [
+        required('rules', 'The text of a file for `--storage.retention.file`.'),
+        optional('file', 'Its name, for problems and warnings.'),
+      ],
+      response: data(typeNamed('RetentionPreviewData')),
+    },
   ],
 }
 

@@ -1,6 +1,13 @@
 // /api/promhive/storage*: what takes the space of the disk, and how long it will last.
-import type { StorageContentsData, StorageData } from '../../../../../protocols/http/storage-responses.ts'
+import type {
+  RetentionPreviewData,
+  StorageContentsData,
+  StorageData,
+} from '../../../../../protocols/http/storage-responses.ts'
 import type { Cancellation } from '../../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import { expansionBytes } from '../../../../core/base/memory/regex-size.ts'
+import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
@@ -9,22 +16,49 @@ import type { Scoped } from '../query-routes.ts'
 /** `series` is the most that were stored for one time. `bytes` is an estimate, and includes the head. */
 export type StoredMetric = Readonly<{ series: number; headSeries: number; bytes: number; oldestMs: number }>
 
+/** A file of retention rules. Its name is only for problems and warnings. */
+export type TriedFile = Readonly<{ name: string; text: string }>
+
 export interface StorageBackend {
-  usage(): Promise<StorageData>
+  usage(signal: Cancellation): Promise<StorageData>
   contents(query: Scoped, signal: Cancellation): Promise<StorageContentsData>
+  preview(file: TriedFile, signal: Cancellation): Promise<RetentionPreviewData>
   /** What each metric takes on the disk of this server or node, by its name. */
   metrics(signal: Cancellation): Promise<ReadonlyMap<string, StoredMetric>>
 }
 
+const previewBytesMax = 256 << 10
+const fileNameLengthMax = 200
+
 export function storageRoutes({ backend }: EdgeOf<Readonly<{ storage: StorageBackend }>>): Route[] {
   const own = { methods: ['GET'], api: true, serverOnly: true, right: 'read' } as const
   return [
-    { ...own, path: '/api/promhive/storage', handler: async () => success(await backend.storage.usage()) },
+    {
+      ...own,
+      path: '/api/promhive/storage',
+      handler: async ({ cancellation }) => success(await backend.storage.usage(cancellation)),
+    },
     {
       ...own,
       path: '/api/promhive/storage/contents',
       forTenants: true,
       handler: async ({ cancellation }) => success(await backend.storage.contents({}, cancellation)),
+    },
+    {
+      ...own,
+      methods: ['GET', 'POST'],
+      readsOnly: true,
+      path: '/api/promhive/storage/preview',
+      handler: async ({ form, memory, cancellation }) => {
+        const rules = form.first('rules')
+        if (Buffer.byteLength(rules) > previewBytesMax)
+          throw new PromhiveError('TOO_LARGE', `cannot preview more than ${previewBytesMax >> 10} KiB of rules`)
+        // Reserves memory for parsing the YAML, and for compiling its regular expressions
+        await memory.acquireParsed(Buffer.from(rules), parsingCosts.yaml)
+        await memory.acquire(expansionBytes(rules))
+        const name = form.first('file').slice(0, fileNameLengthMax) || 'retention.yml'
+        return success(await backend.storage.preview({ name, text: rules }, cancellation))
+      },
     },
   ]
 }

@@ -1,0 +1,16 @@
+// Writes retention rules as a file that rules-file.ts reads.
+import { printDuration } from '../../core/model/duration.ts'
+import { defaultDelayMs, type RetentionRules } from '../../core/model/retention-rules.ts'
+
+export function printRetentionRules({ rules, delayMs }: RetentionRules): string {
+  const lines = rules.map(({ match, timeMs }) => {
+    const time = `time: ${printDuration(timeMs)}`
+    return match === '' ? `  - { ${time} }` : `  - { match: ${quoted(match)}, ${time} }`
+  })
+  const delay = delayMs === defaultDelayMs ? [] : [`delay: ${printDuration(delayMs)}`]
+  return [rules.length === 0 ? 'rules: []' : 'rules:', ...lines, ...delay, ''].join('\n')
+}
+
+/** Single quotes leave a selector's own quotes and backslashes as they are, but they would join its lines. */
+const quoted = (text: string): string =>
+  /\p{Cc}/u.test(text) ? JSON.stringify(text) : `'${text.replaceAll("'", "''")}'`

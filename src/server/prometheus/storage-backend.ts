@@ -1,0 +1,61 @@
+// Connects the reports of the page Storage to a running server.
+import type { Loaded } from '../../config/loaded.ts'
+import { shortWindowWarnings } from '../../config/retention/window-warnings.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { RetentionRule } from '../../core/model/retention-rules.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { maxTimeMs, minTimeMs } from '../../web/api/prometheus/parameters.ts'
+import type { SeriesBackend } from '../../web/api/prometheus/series-routes.ts'
+import { maxBlockMs } from '../storage/node-storage.ts'
+import type { Storage } from '../storage/storage.ts'
+import { UsageReports, type UsageDependencies } from '../storage/usage-reports.ts'
+import type { Settings } from './settings.ts'
+
+export type StorageBackendDependencies = Readonly<{
+  settings: Settings
+  disk: Disk
+  clock: Clock
+  storage: () => Storage
+  loaded: () => Loaded
+}>
+
+export function usageReports(deps: StorageBackendDependencies, series: SeriesBackend): UsageReports {
+  const { settings, disk, clock, loaded } = deps
+  const reserving: UsageDependencies['reserving'] = (signal, work) => series.reserving(signal, 'try again later', work)
+
+  // The page asks again and again, and the answer takes parsing all expressions
+  const ofOwnRules = new WeakMap<Loaded, readonly string[]>()
+  function windowWarnings(rules: readonly RetentionRule[]): readonly string[] {
+    const current = loaded()
+    const find = (): readonly string[] => shortWindowWarnings(rules, current.groups, settings.promql)
+    if (rules !== current.retention?.rules) return find()
+    if (!ofOwnRules.has(current)) ofOwnRules.set(current, find())
+    return ofOwnRules.get(current)!
+  }
+
+  const hasSeries: UsageDependencies['hasSeries'] = async (matchers, signal) => {
+    const query = { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 1, skipsBucket: true }
+    try {
+      const { values, warnings } = await reserving(signal, (reservation) => series.labelNames(query, reservation))
+      // The series may be among those that cannot be read now
+      return values.length > 0 || warnings.length > 0
+    } catch (thrown) {
+      // The page must also work while a hive lacks shards, or queries lack memory
+      if (thrown instanceof PromhiveError) return true
+      throw thrown
+    }
+  }
+
+  return new UsageReports({
+    storage: deps.storage(),
+    disk,
+    clock,
+    dataDirectory: settings.dataDirectory,
+    reserving,
+    maxBlockMs: (generalMs) => maxBlockMs(settings.flags, generalMs),
+    fileWarnings: () => loaded().retention?.warnings ?? [],
+    windowWarnings,
+    hasSeries,
+  })
+}
