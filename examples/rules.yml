@@ -31,7 +31,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} will soon refuse new series: /tsdb-status shows what has grown'
+          summary: '{{ $labels.instance }} will soon refuse new series: /tsdb-status?view=series shows what has grown'
       - alert: ConfigReloadFailed
         expr: prometheus_config_last_reload_successful == 0
         for: 5m

@@ -11,6 +11,10 @@ import { writeBlock } from '../support/tsdb/blocks.ts'
 const missing = missingPrograms('chromium')
 const dayMs = 86_400_000
 const minTime = Date.now() - 3 * dayMs
+const rulesText = `rules:
+  - { match: shop_seconds, time: 12h }
+  - { match: '{job="shopp"}', time: 1y }
+  - { time: 30d }`
 
 describe.skipIf(missing)(`the page Storage ${missing}`, { timeout: 120_000 }, () => {
   let browser, guarded, url, data, block
@@ -50,7 +54,7 @@ describe.skipIf(missing)(`the page Storage ${missing}`, { timeout: 120_000 }, ()
   async function open(token) {
     const page = await browser.newPage({ extraHTTPHeaders: bearer(token) })
     await page.goto(`${url}/tsdb-status`)
-    await eventually(() => page.innerText('main')).toMatch(/shop_seconds[^]*Series in memory/)
+    await eventually(() => page.innerText('main')).toContain('shop_seconds')
     return page
   }
 
@@ -68,17 +72,33 @@ describe.skipIf(missing)(`the page Storage ${missing}`, { timeout: 120_000 }, ()
   it('warns that the retention does not fit', async () => {
     const page = await open('admin')
     await eventually(() => page.innerText('main')).toMatch(
-      /The size limit of 52 MB keeps about[^]*Blocks share[^]*would save about \d\d %[^]*1 block with[^]*blog_seconds/,
+      /The size limit of 52 MB keeps about[^]*Blocks share[^]*1 block with[^]*blog_seconds[^]*would save about \d\d %/,
     )
     await expectAccessible(page)
     await screenshot(page, 'storage-disk')
   })
 
+  it('tries retention rules while they are typed', async () => {
+    const page = await open('admin')
+    await page.getByRole('button', { name: 'Try rules' }).click()
+    const [editor, copy] = [page.getByLabel('Rules to try'), page.getByRole('button', { name: 'Copy the file' })]
+    await editor.fill('rules:\n  - { match: shop_seconds }')
+    await eventually(() => page.innerText('main')).toMatch(/retention\.yml:2.*missing "time"/)
+    expect(await copy.isDisabled()).toBe(true)
+
+    await editor.fill(rulesText)
+    await eventually(() => page.innerText('main')).toMatch(
+      /less than the present retention[^]*shopp.* matches no series[^]*shop_seconds\s+12 hours\s+1\s[^]*in 2 days/,
+    )
+    expect(await copy.isEnabled()).toBe(true)
+    await expectAccessible(page)
+  })
+
   it('opens at the series limits for a link to them', async () => {
-    const page = await browser.newPage({ extraHTTPHeaders: bearer('admin'), viewport: { width: 1000, height: 500 } })
+    const page = await browser.newPage({ extraHTTPHeaders: bearer('admin'), viewport: { width: 1000, height: 300 } })
     await page.goto(`${url}/status`)
     await page.getByRole('link', { name: 'Series limits' }).click()
-    await eventually(() => page.innerText('main')).toMatch(/Space in use[^]*shop_seconds[^]*Series limits/)
+    await eventually(() => page.innerText('main')).toMatch(/Series in memory[^]*Series limits/)
     await eventually(() => page.evaluate(() => scrollY)).toBeGreaterThan(0)
   })
 
@@ -87,7 +107,7 @@ describe.skipIf(missing)(`the page Storage ${missing}`, { timeout: 120_000 }, ()
     expect(await (await get('storage/contents', 'user')).json()).toMatchObject({
       data: { metrics: [{ name: 'shop_seconds' }], jobs: [{ name: 'shop' }], sampledSeries: 1, dense: null },
     })
-    expect((await get('storage', 'user')).status).toBe(403)
+    for (const path of ['storage', 'storage/preview']) expect((await get(path, 'user')).status).toBe(403)
     expect(await (await open('user')).innerText('main')).not.toMatch(/blog|Space in use|missing/)
   })
 })

@@ -204,7 +204,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['service-discovery', 'Why was it dropped?'],
       ['alertmanager-discovery', 'embedded in this server'],
       ['status', 'Running queries'],
-      ['tsdb-status', 'Metrics with the most series'],
+      ['tsdb-status?view=series', 'Metrics with the most series'],
       ['tsdb-status?metric=hostile', 'How to drop it'],
       ['flags', 'Changed from the default'],
       ['config', 'scrape_configs:'],

@@ -15,7 +15,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: New series will soon be refused.
-          description: '{{ $value | humanizePercentage }} of the limit by {{ $labels.by }} {{ $labels.value }} is used. /tsdb-status shows what has grown.'
+          description: '{{ $value | humanizePercentage }} of the limit by {{ $labels.by }} {{ $labels.value }} is used. /tsdb-status?view=series shows what has grown.'
       - alert: PromhiveSeriesRefused
         # The counter begins with the first refusal, which increase() cannot see
         expr: |
@@ -24,7 +24,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: New series are refused, so queries and alerts may miss data.
-          description: 'The limit by {{ $labels.by }} {{ $labels.value }} has refused {{ $value | humanize }} samples. /tsdb-status names the metric and the label.'
+          description: 'The limit by {{ $labels.by }} {{ $labels.value }} has refused {{ $value | humanize }} samples. /tsdb-status?view=series names the metric and the label.'
       - alert: PromhiveMainThreadBusy
         expr: nodejs_eventloop_lag_p99_seconds{job="promhive"} > 0.2
         for: 15m

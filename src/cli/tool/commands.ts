@@ -107,6 +107,7 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)
   testCommands(group(program, 'test', 'Unit tests.'), verb, features, io)
   backtestCommand(program, verb, features, io)
+  retentionCommands(group(program, 'retention', 'Tries retention rules.'), verb, io)
   tsdbCommands(group(program, 'tsdb', 'Inspects and fills data directories.'), verb, group, features, io)
   bucketCommands(group(program, 'bucket', 'Inspects, fills and cleans a bucket with Thanos blocks.'), verb, io)
   promqlCommands(
@@ -447,6 +448,21 @@ type BacktestFlags = Record<
   string
 > &
   Record<'last' | 'maxNotifications' | 'timeout', number> & { format: 'text' | 'json'; header: Record<string, string> }
+
+function retentionCommands(retention: Command, verb: Verb, io: ToolIo): void {
+  const about = 'Shows what retention rules would keep, remove and need on the disk of a server. Changes nothing.'
+  verb(retention, 'preview', about, async (file: string | undefined, flags: PreviewFlags) => {
+    const { previewRetention } = await import('./retention-preview.ts')
+    const server = { url: flags.url, httpConfigFile: flags['http.config.file'], headers: flags.header }
+    return previewRetention(file, { server, format: flags.format }, io, toolPorts.http)
+  })
+    .argument('[file]', 'file of retention rules, default those of the server')
+    .option('--url <url>', 'the server, or one node of a hive', defaultUrl(io))
+    .addOption(new Option('-o, --format <format>', 'output format').choices(['text', 'json']).default('text'))
+    .option('--http.config.file <file>', httpConfigHelp, '')
+    .addOption(headerOption())
+}
+type PreviewFlags = Pick<BacktestFlags, 'url' | 'http.config.file' | 'format' | 'header'>
 
 function promqlCommands(
   promql: Command,

@@ -12,7 +12,7 @@ import {
   type NamedBytes,
 } from '../../../storage/tsdb/sampling/contents.ts'
 import { sumOfBytes } from '../../../storage/tsdb/sampling/draw.ts'
-import { oneLine } from '../terminal-text.ts'
+import { oneLine, sizeText } from '../terminal-text.ts'
 import type { AnalyzeOptions } from './analyze.ts'
 import { openAllBlocks, openOneBlock, readSelector } from '../../../storage/offline/database.ts'
 
@@ -67,11 +67,4 @@ function* list(what: string, rows: readonly NamedBytes[]): Iterable<string> {
   yield ''
   yield `${what} with the most bytes (estimated):`
   for (const { name, bytes } of rows) yield `${sizeText(bytes).padStart(8)}  ${oneLine(name) || '(none)'}`
-}
-
-/** `1.2 GB`. promtool's format lists every byte, which would not suit an estimate. */
-function sizeText(bytes: number): string {
-  const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
-  const power = Math.floor(Math.log10(Math.max(1, bytes)) / 3)
-  return `${(bytes / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]!}`
 }

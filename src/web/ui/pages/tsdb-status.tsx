@@ -1,8 +1,9 @@
-// /tsdb-status: how long the disk will last. Then what has grown and what has the most series, in all series or in
-// those of a job, a metric or a label.
+// /tsdb-status. Its view Disk has the space and how long it lasts. Its view Series has what has grown and what has the
+// most series, in all series or in those of a job, a metric or a label.
 import { ChevronRight } from 'lucide'
 import { Fragment } from 'preact'
 import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
+import type { LimitsResponse } from '../../../../protocols/http/limit-responses.ts'
 import type { TsdbStatusData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useAddress, useParameter } from '../navigation/address.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
@@ -15,16 +16,21 @@ import { PageHeader } from '../design/page-header.tsx'
 import { Long } from '../design/labels.tsx'
 import { clockText, countText, roughly } from '../text.ts'
 import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
-import { DiskUsage } from './storage/disk-usage.tsx'
+import { DiskUsage, TenantDiskUsage } from './storage/disk-usage.tsx'
 import { UnusedMetrics } from './storage/unused-metrics.tsx'
 import { MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
-import { SeriesLimits, TenantLimits } from '../parts/limits.tsx'
+import { SeriesLimits, TenantLimits, useLimits } from '../parts/limits.tsx'
 import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
 import { ShareBar } from '../parts/share-bar.tsx'
 import { isTenant } from '../server/caller.ts'
 import styles from './storage/cardinality.module.css'
 import { bytesText } from '../parts/bytes-text.ts'
+
+const views = [
+  ['disk', 'Disk'],
+  ['series', 'Series'],
+] as const
 
 const windows = [
   ['10m', '10 minutes'],
@@ -38,21 +44,49 @@ export default function TsdbPage() {
   const metric = parameters.get('metric') ?? ''
   const label = parameters.get('label') ?? ''
   const scope = { job, metric, label }
+  const [view, setView] = useParameter('view', 'disk')
+  if (job + metric + label !== '')
+    return (
+      <>
+        <PageHeader title="Storage" />
+        <Path scope={scope} />
+        {/* The key keeps the lists of one scope from being shown under the name of the next */}
+        <Cardinality key={JSON.stringify(scope)} scope={scope} />
+      </>
+    )
+  if (isTenant)
+    return (
+      <>
+        <PageHeader title="Storage" />
+        <TenantDiskUsage />
+        <h2>Series</h2>
+        <AllSeries scope={scope} />
+      </>
+    )
+  return (
+    <>
+      <PageHeader title="Storage">
+        <Segments label="Show" value={view} choose={setView} options={views} isTabs />
+      </PageHeader>
+      {view === 'series' ? <AllSeries scope={scope} /> : <Disk />}
+    </>
+  )
+}
+
+function Disk() {
   const Deleting = useLaterIf(
     takesOrders(useFlags()),
     async () => (await import('./storage/delete-samples.tsx')).DeleteSamples,
   )
-  const isTop = job + metric + label === ''
   return (
-    <>
-      <PageHeader title="Storage" />
-      {isTop ? <DiskUsage /> : <Path scope={scope} />}
-      {/* The key keeps the lists of one scope from being shown under the name of the next */}
-      <Cardinality key={JSON.stringify(scope)} scope={scope} isTop={isTop} />
-      {isTop && Deleting !== null && <Deleting />}
-    </>
+    <DiskUsage>
+      <UnusedMetrics />
+      {Deleting !== null && <Deleting />}
+    </DiskUsage>
   )
 }
+
+const AllSeries = ({ scope }: { scope: Scope }) => <Cardinality scope={scope} limits={useLimits()} />
 
 function Path({ scope: { job, metric, label } }: { scope: Scope }) {
   const steps: readonly (readonly [kind: string, name: string, scope: Scope])[] = [
@@ -82,8 +116,9 @@ function Path({ scope: { job, metric, label } }: { scope: Scope }) {
   )
 }
 
-function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
+function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: LimitsResponse | undefined }>) {
   const { job, metric, label } = scope
+  const isTop = job + metric + label === ''
   const [window, setWindow] = useParameter('window', '1h')
   const query = { 'match[]': selectorOf(scope), focusLabel: label === '' ? 'job' : label, limit: '20' }
   const status = useApi<TsdbStatusData>('api/v1/status/tsdb', query)
@@ -115,9 +150,8 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
     rows.filter(({ name }) => (name !== '__name__' || metric === '') && (name !== 'job' || job === ''))
   return (
     <>
-      {isTop && <h2>Series</h2>}
-      <Figures counts={counts} growth={growth} isTop={isTop} />
-      {isTop && <SeriesLimits />}
+      <Figures counts={counts} growth={growth} limits={limits} isTop={isTop} />
+      {isTop && <SeriesLimits data={limits} />}
       {isTop && isTenant && <TenantLimits />}
       <div class={styles.heading}>
         <h2>What grew</h2>
@@ -176,22 +210,26 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
         )}
       </div>
       {metric !== '' && use !== undefined && <MetricUses data={use} job={job} />}
-      {isTop && !isTenant && <UnusedMetrics />}
     </>
   )
 }
 
-function Figures({
-  counts,
-  growth,
-  isTop,
-}: Readonly<{ counts: TsdbStatusData; growth: GrowthData | undefined; isTop: boolean }>) {
+type FiguresProps = Readonly<{
+  counts: TsdbStatusData
+  growth: GrowthData | undefined
+  limits: LimitsResponse | undefined
+  isTop: boolean
+}>
+
+function Figures({ counts, growth, limits, isTop }: FiguresProps) {
   const { headStats: head, totalSeries = head.numSeries } = counts
+  // The limits below are refreshed, so a count from the time of loading would soon contradict them
+  const allSeries = limits === undefined || limits.isEstimate || isTenant ? head.numSeries : limits.series
   return (
     <KeyFigures>
       <KeyFigure
         name="Series in memory"
-        value={countText(isTop ? head.numSeries : totalSeries)}
+        value={countText(isTop ? allSeries : totalSeries)}
         suffix={isTop ? undefined : `of ${countText(head.numSeries)}`}
       >
         {isTop ? 'including ended series' : <ShareBar shares={[['plain', totalSeries]]} total={head.numSeries} />}

@@ -13,7 +13,7 @@ import { ScopeLink } from './scope-link.tsx'
 import { Usage } from './share-bar.tsx'
 import { bytesText } from './bytes-text.ts'
 
-const useLimits = (): LimitsResponse | undefined =>
+export const useLimits = (): LimitsResponse | undefined =>
   useApi<LimitsResponse>('api/promhive/limits', {}, 5_000).answer?.data
 
 export function MemoryBudget() {
@@ -49,7 +49,7 @@ export function MemoryBudget() {
       <p class="hint small">
         Queries may use {bytesText(queries.limitBytes)} now, including what the head does not need. Waiting for memory:{' '}
         {countText(queries.waiting)}. Refused since the start: {countText(queries.refusals)}.{' '}
-        <a href="tsdb-status#series-limits">Series limits</a>
+        <a href="tsdb-status?view=series#series-limits">Series limits</a>
       </p>
     </section>
   )
@@ -61,8 +61,8 @@ const nameOf = ({ by, value }: Pick<LimitUse, 'by' | 'value'>): string =>
 /** Limits that are less full are counted, but not listed. */
 const limitsShown = 10
 
-export function SeriesLimits() {
-  const { limits = [], refusals = [] } = useLimits() ?? {}
+export function SeriesLimits({ data }: { data: LimitsResponse | undefined }) {
+  const { limits = [], refusals = [], isEstimate = false } = data ?? {}
   if (limits.length + refusals.length === 0) return null
   return (
     <section>
@@ -88,7 +88,10 @@ export function SeriesLimits() {
                 </State>
               )}
             </td>
-            <td class="number">{countText(Math.round(one.used))}</td>
+            <td class="number">
+              {isEstimate && 'about '}
+              {countText(Math.round(one.used))}
+            </td>
             <td class="number">{countText(Math.round(one.limit))}</td>
             <td class={styles.usage}>
               <Usage used={one.used} limit={one.limit} />
@@ -99,6 +102,7 @@ export function SeriesLimits() {
       <p class="hint small">
         {limits.length > limitsShown && `These are the ${limitsShown} fullest. `}A limit refuses only new series.
         Lowering it removes none. Series that have ended do not count.
+        {isEstimate && ' This node has only some shards, and estimates the others.'}
       </p>
     </section>
   )

@@ -6,9 +6,10 @@ import { goTo } from '../navigation/address.ts'
 export type Scope = Readonly<{ job: string; metric: string; label: string }>
 
 export function ScopeLink({ to, children }: { to: Scope; children: ComponentChildren }) {
-  const kept = ['window', new URLSearchParams(location.search).get('window') ?? ''] as const
-  const search = new URLSearchParams([...Object.entries(to), [...kept]].filter(([, value]) => value !== '')).toString()
-  const href = search === '' ? 'tsdb-status' : `tsdb-status?${search}`
+  const window = new URLSearchParams(location.search).get('window') ?? ''
+  const view = to.job + to.metric + to.label === '' ? 'series' : ''
+  const parameters = Object.entries({ ...to, view, window }).filter(([, value]) => value !== '')
+  const href = `tsdb-status?${new URLSearchParams(parameters).toString()}`
   const follow = (event: MouseEvent): void => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return
     event.preventDefault()

@@ -97,7 +97,7 @@ export function Summary(props: Props) {
         {scraped > 0 && (
           <Tile
             title="Series scraped"
-            link="tsdb-status"
+            link="tsdb-status?view=series"
             count={scraped}
             source={totals}
             points={sumOf(trends('series'))}

@@ -36,7 +36,7 @@ export function BlockTimeline({ data: { periods, nowMs } }: { data: StorageData 
   return (
     <div class="box">
       <div class={styles.title}>
-        <h2>Blocks</h2>
+        <h3>Blocks</h3>
         {periods.some(({ denseBytes }) => denseBytes > 0) && (
           <span class={classes('small', styles.legend)}>
             <KindName kind="denseBlocks" /> <KindName kind="blocks" />

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { Table } from '../../design/table.tsx'
 import { Long, MetricName } from '../../design/labels.tsx'
 import { largest } from '../../graphs/extremes.ts'
+import { useFirst } from '../../parts/fold-card.tsx'
 import { ShareBar } from '../../parts/share-bar.tsx'
 import { countText } from '../../text.ts'
 import { ScopeLink, type Scope } from '../../parts/scope-link.tsx'
@@ -28,17 +29,24 @@ type Props = Readonly<{
   scopeOf?: (name: string) => Scope
   note?: (name: string) => ComponentChildren
   format?: (value: number) => string
+  /** A button shows the further rows. */
+  shownFirst?: number
 }>
 
-export function CountList({ title, what, unit = 'Series', rows, scopeOf, note, format = countText }: Props) {
+export function CountList(props: Props) {
+  const { title, what, unit = 'Series', rows, scopeOf, note, format = countText, shownFirst = 10 } = props
+  const [shown, more] = useFirst(rows, shownFirst, rows.length)
   if (rows.length === 0) return null
   const hasGrowth = rows[0]!.added !== undefined
   const most = largest(rows.map(({ value, added }) => added ?? value))
   return (
     <section class={styles.counts}>
-      <h3>{title}</h3>
+      <div class={styles.listTitle}>
+        <h3>{title}</h3>
+        {more}
+      </div>
       <Table columns={hasGrowth ? [what, '', '#Before', '#New', '#Now'] : [what, '', `#${unit}`]}>
-        {rows.map(({ name, value, added }) => (
+        {shown.map(({ name, value, added }) => (
           <tr key={name}>
             <td>
               {scopeOf === undefined || name === '' ? (

@@ -66,7 +66,7 @@ export function DeleteSamples() {
     })
   return (
     <section data-undimmed>
-      <h2>Delete samples</h2>
+      <h3>Delete samples</h3>
       <div class="box">
         <p class="hint">
           Deleted samples cannot be restored. You will see how many series match before anything is deleted.

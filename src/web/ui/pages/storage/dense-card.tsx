@@ -20,7 +20,7 @@ export function DenseCard({ data: { conversion }, estimate }: Readonly<{ data: S
   return (
     <div class="box">
       <div class={styles.title}>
-        <h2>Dense blocks</h2>
+        <h3>Dense blocks</h3>
         <Badge conversion={conversion} />
       </div>
       {conversion === null ? <Saving estimate={estimate} /> : <Progress conversion={conversion} estimate={estimate} />}

@@ -1,4 +1,6 @@
-// The top of the page Storage: how long the disk will last, and what takes its space.
+// The view Disk of the page Storage, in the order of a user's questions: how long does the disk last, what takes its
+// space, and what can go.
+import type { ComponentChildren } from 'preact'
 import type { NamedBytes, StorageContentsData, StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
 import { classes } from '../../design/classes.ts'
@@ -6,7 +8,6 @@ import { Notice } from '../../design/notice.tsx'
 import { bytesText } from '../../parts/bytes-text.ts'
 import { KeyFigure, KeyFigures } from '../../parts/key-figures.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
-import { isTenant } from '../../server/caller.ts'
 import { useApiState } from '../../server/load.ts'
 import { BlockTimeline } from './block-timeline.tsx'
 import { CountList } from './cardinality-lists.tsx'
@@ -14,28 +15,30 @@ import listStyles from './cardinality.module.css'
 import { DenseCard } from './dense-card.tsx'
 import styles from './disk-usage.module.css'
 import { counted, minuteText, outlookOf, spanText } from './outlook.ts'
+import { RetentionRules } from './retention-rules.tsx'
 import { SpaceCard, usedBytesOf } from './space-card.tsx'
 
 const refreshMs = 15_000
 
-export function DiskUsage() {
-  const usage = useApiState<StorageData>(isTenant ? '' : 'api/promhive/storage', {}, refreshMs)
-  // Sampling reads blocks, so it is not repeated
-  const sampled = useApiState<StorageContentsData>('api/promhive/storage/contents')
+/** The children are further ways to free space. */
+export function DiskUsage({ children }: { children: ComponentChildren }) {
+  const usage = useApiState<StorageData>('api/promhive/storage', {}, refreshMs)
+  const sampled = useContents()
   const data = usage.answer?.data
   const contents = sampled.answer?.data
   return (
     <>
       <section>
+        <h2>How long does it last?</h2>
         <LoadBoundary of={[usage]}>
           {data !== undefined && (
             <>
               <Summary data={data} />
+              <h2>What takes the space?</h2>
               <div class={classes('columns', styles.cards)}>
                 <SpaceCard data={data} />
-                <DenseCard data={data} estimate={contents?.dense} />
+                <BlockTimeline data={data} />
               </div>
-              <BlockTimeline data={data} />
             </>
           )}
         </LoadBoundary>
@@ -43,16 +46,38 @@ export function DiskUsage() {
       <section>
         <LoadBoundary of={[sampled]}>{contents !== undefined && <Largest contents={contents} />}</LoadBoundary>
       </section>
+      <section>
+        <h2>What can go?</h2>
+        {data !== undefined && <RetentionRules data={data} />}
+        {data !== undefined && <DenseCard data={data} estimate={contents?.dense} />}
+        {children}
+      </section>
     </>
   )
 }
 
+/** A tenant sees only the size of its own series. */
+export function TenantDiskUsage() {
+  const sampled = useContents()
+  const contents = sampled.answer?.data
+  return (
+    <section>
+      {contents !== undefined && contents.sampledSeries > 0 && <h2>What takes the space?</h2>}
+      <LoadBoundary of={[sampled]}>{contents !== undefined && <Largest contents={contents} />}</LoadBoundary>
+    </section>
+  )
+}
+
+/** Sampling reads blocks, so it is not repeated. */
+const useContents = () => useApiState<StorageContentsData>('api/promhive/storage/contents')
+
 function Summary({ data }: { data: StorageData }) {
-  const { nowMs, isInHive, hasBucket, disk, oldestMs, retention, forecast } = data
+  const { nowMs, isInHive, hasBucket, disk, oldestMs, retention, forecast, rules } = data
+  const hasRules = rules.some(({ match }) => match !== null)
   const { kind, title, detail } = outlookOf(data)
-  const neededBytes = retention.timeMs > 0 ? (forecast?.neededBytes ?? null) : retention.sizeBytes || null
+  const neededBytes = forecast?.neededBytes ?? (retention.timeMs > 0 ? null : retention.sizeBytes || null)
   const limits = [
-    retention.timeMs > 0 && `for ${spanText(retention.timeMs)}`,
+    hasRules ? 'with its rules' : retention.timeMs > 0 && `for ${spanText(retention.timeMs)}`,
     retention.sizeBytes > 0 && `limited to ${bytesText(retention.sizeBytes)}`,
   ]
   return (
@@ -95,16 +120,12 @@ function Largest({ contents: { metrics, jobs, sampledSeries, skippedBlocks } }: 
   if (sampledSeries + skippedBlocks === 0) return null
   const list = (all: readonly NamedBytes[]) => ({
     rows: all.map(({ name, bytes }) => ({ name, value: bytes })),
-    unit: 'Size',
+    unit: 'Estimated size',
+    shownFirst: 5,
     format: bytesText,
   })
   return (
     <>
-      <h2>What takes the space</h2>
-      <p class="hint">
-        Estimated from a sample of the blocks on this disk.
-        {skippedBlocks > 0 && ` ${counted(skippedBlocks, 'block')} had just been replaced, or could not be read.`}
-      </p>
       <div class={classes('columns', listStyles.lists)}>
         <CountList
           title="Metrics with the most bytes"
@@ -119,6 +140,9 @@ function Largest({ contents: { metrics, jobs, sampledSeries, skippedBlocks } }: 
           {...list(jobs)}
         />
       </div>
+      {skippedBlocks > 0 && (
+        <p class="hint small">{counted(skippedBlocks, 'block')} had just been replaced, or could not be read.</p>
+      )}
     </>
   )
 }

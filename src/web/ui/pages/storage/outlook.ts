@@ -1,7 +1,7 @@
 // Says in words how long the disk will last.
-import type { StorageData } from '../../../../../protocols/http/storage-responses.ts'
+import type { RetentionPreviewData, StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { bytesText } from '../../parts/bytes-text.ts'
-import { timeText } from '../../text.ts'
+import { capitalized, sentence, timeText } from '../../text.ts'
 
 export type Outlook = Readonly<{ kind: 'good' | 'info' | 'warning' | 'bad'; title: string; detail: string }>
 
@@ -15,6 +15,9 @@ export const counted = (count: number, noun: string): string => `${count} ${noun
 /** With the year, because blocks can be years old. */
 export const minuteText = (ms: number): string => timeText(ms).slice(0, 16)
 
+/** Leaves the name of a file at its start as it is. */
+export const warningText = (text: string): string => sentence(/^[a-z]+ /.test(text) ? capitalized(text) : text)
+
 /** A duration in one unit, because most are estimates. */
 export function spanText(ms: number): string {
   if (ms >= 10 * yearMs) return counted(Math.round(ms / yearMs), 'year')
@@ -26,8 +29,9 @@ export function spanText(ms: number): string {
 
 const roughSpanText = (ms: number): string => (ms > 100 * yearMs ? 'more than 100 years' : `about ${spanText(ms)}`)
 
-export function outlookOf(data: Pick<StorageData, 'disk' | 'forecast' | 'retention' | 'hasBucket'>): Outlook {
-  const { disk, forecast, retention, hasBucket } = data
+type OutlookFacts = Pick<StorageData, 'disk' | 'forecast' | 'retention' | 'hasBucket' | 'rules'>
+
+export function outlookOf({ disk, forecast, retention, hasBucket, rules }: OutlookFacts): Outlook {
   if (disk !== null && disk.freeBytes <= disk.reserveBytes)
     return {
       kind: 'bad',
@@ -35,33 +39,56 @@ export function outlookOf(data: Pick<StorageData, 'disk' | 'forecast' | 'retenti
       detail: `Only ${bytesText(disk.freeBytes)} are free. Free some space, or new samples will be lost.`,
     }
   if (forecast === null)
-    return { kind: 'info', title: 'No forecast yet.', detail: 'It needs a day of blocks from the last week.' }
+    return { kind: 'info', title: 'No forecast yet.', detail: 'It needs two scrapes, or other new samples.' }
 
-  const { limit, neededBytes, roomBytes, fitsMs, fullInMs } = forecast
+  const { limit, neededBytes, roomBytes, fitsMs, keepsMsMax, fullInMs } = forecast
   if (roomBytes === null || fitsMs === null)
     return { kind: 'info', title: 'The free space is unknown.', detail: 'The file system does not report its size.' }
 
-  const time = spanText(retention.timeMs)
-  const need = neededBytes === null ? '' : `The retention of ${time} needs about ${bytesText(neededBytes)}. `
-  if (fullInMs !== null)
+  const hasRules = rules.some(({ match }) => match !== null)
+  const subject = hasRules ? 'The retention with its rules' : `The retention of ${spanText(retention.timeMs)}`
+  const need = neededBytes === null ? '' : `${subject} needs about ${bytesText(neededBytes)}. `
+  const room = hasRules ? bytesText(roomBytes) : `${bytesText(roomBytes)}, or ${roughSpanText(fitsMs)}`
+  if (fullInMs !== null) {
+    const fitsLater = neededBytes !== null && neededBytes <= roomBytes
     return {
       kind: fullInMs < urgentMs ? 'bad' : 'warning',
       title: `The disk will be full in ${roughSpanText(fullInMs)}.`,
-      detail: `${need}There is room for ${bytesText(roomBytes)}, or ${roughSpanText(fitsMs)}. Lower the retention, or enlarge the disk.`,
+      detail: fitsLater
+        ? `${need}That fits, but old samples go too late. Free some space until then.`
+        : `${need}There is room for ${room}. Lower the retention, or enlarge the disk.`,
     }
+  }
 
   const bucket = hasBucket ? ' Older samples are read from the bucket.' : ''
-  if (limit === 'time')
+  if (limit !== 'size')
     return {
       kind: 'good',
-      title: `The retention of ${time} fits.`,
-      detail: `At the present growth, there is room for ${roughSpanText(fitsMs)}.${bucket}`,
+      title: `${subject} fits.`,
+      detail: hasRules
+        ? `There is room for ${room}.`
+        : `At the present growth, there is room for ${roughSpanText(fitsMs)}.${bucket}`,
     }
 
   const losesSamples = retention.timeMs > 0 && !hasBucket
+  const most = keepsMsMax === null || keepsMsMax < 1.25 * fitsMs ? null : roughSpanText(keepsMsMax)
+  const swing = most === null ? '' : `Blocks are removed whole, so at times it keeps ${most}. `
   return {
     kind: losesSamples ? 'warning' : 'good',
     title: `The size limit of ${bytesText(retention.sizeBytes)} keeps ${roughSpanText(fitsMs)}.`,
-    detail: losesSamples ? `${need}Raise the limit to keep all of it.` : `The disk has room for it.${bucket}`,
+    detail: swing + (losesSamples ? `${need}Raise the limit to keep all of it.` : `The disk has room for it.${bucket}`),
   }
+}
+
+/** Compares the space that tried rules will need with that of the server's own retention. */
+export function savingText({ forecast, presentForecast }: RetentionPreviewData): string {
+  const neededBytes = forecast?.neededBytes ?? null
+  const presentBytes = presentForecast?.neededBytes ?? null
+  if (neededBytes === null) return ''
+
+  const need = `These rules need about ${bytesText(neededBytes)}`
+  if (presentBytes === null) return `${need}.`
+  const savedBytes = presentBytes - neededBytes
+  if (Math.abs(savedBytes) < 0.01 * presentBytes) return `${need}, as much as the present retention.`
+  return `${need}, ${bytesText(Math.abs(savedBytes))} ${savedBytes > 0 ? 'less' : 'more'} than the present retention.`
 }

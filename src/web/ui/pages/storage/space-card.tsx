@@ -27,7 +27,7 @@ export function SpaceCard({ data }: { data: StorageData }) {
   const kinds = (Object.keys(kindNames) as SpaceKind[]).filter((kind) => bytes[kind] > 0)
   return (
     <div class="box">
-      <h2>Data directory</h2>
+      <h3>Data directory</h3>
       <div class={styles.stack} aria-hidden="true">
         {kinds.map((kind) => (
           <i key={kind} class={styles.fill} data-space={kind} style={{ flexGrow: bytes[kind] }} />

@@ -1,0 +1,97 @@
+// `retention preview`: what the retention rules of a file would do to the disk of a server, as on the page Storage.
+import type { RulePreview } from '../../../protocols/http/retention-preview.ts'
+import type { RetentionPreviewData, StorageData, StorageForecast } from '../../../protocols/http/storage-responses.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import type { Http } from '../../core/ports/http.ts'
+import { layOutColumns } from '../amtool/columns.ts'
+import { ApiClient, type ApiServer } from './api-client.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
+import { oneLine, sizeText } from './terminal-text.ts'
+
+export type PreviewFlags = Readonly<{ server: ApiServer; format: 'text' | 'json' }>
+
+/** @param file undefined for the rules that the server has. */
+export async function previewRetention(
+  file: string | undefined,
+  { server, format }: PreviewFlags,
+  io: CheckIo,
+  http: Http,
+): Promise<ExitCode> {
+  const client = new ApiClient(server, http, io)
+  try {
+    const { preview, notes } = file === undefined ? await ofServer(client) : await ofFile(client, file, io)
+    if (format === 'json') io.print(JSON.stringify(preview))
+    for (const problem of preview.problems) io.printError(`FAILED: ${oneLine(problem)}`)
+    if (preview.problems.length > 0) return exitCodes.failure
+
+    if (format === 'text') for (const line of [...report(preview), ...notes]) io.print(line)
+    for (const warning of preview.warnings) io.printError(`WARNING: ${oneLine(warning)}`)
+    return exitCodes.success
+  } finally {
+    await client.close()
+  }
+}
+
+type Found = Readonly<{ preview: RetentionPreviewData; notes: readonly string[] }>
+
+async function ofFile(client: ApiClient, file: string, io: CheckIo): Promise<Found> {
+  const parameters = Object.entries({ rules: decodeText(io.readFile(file)), file })
+  const { data } = await client.request('POST', '/api/promhive/storage/preview', parameters)
+  return { preview: data as RetentionPreviewData, notes: ['This is a preview: nothing has changed.'] }
+}
+
+async function ofServer(client: ApiClient): Promise<Found> {
+  const { data } = await client.request('GET', '/api/promhive/storage', [])
+  const { nowMs, retention, rules, rulesStatus, forecast } = data as StorageData
+  const { waiting = null, holds = [], warnings = [] } = rulesStatus ?? {}
+  const notes = holds.map(({ why }) => `Samples stay although their time has passed: ${oneLine(why)}.`)
+  if (waiting !== null) notes.unshift(`The rules take effect on ${minuteText(waiting.untilMs)}.`)
+  if (rulesStatus === null) notes.push('The server has no retention rules. To try some, name their file.')
+  const preview = { nowMs, problems: [], warnings, generalMs: retention.timeMs, rules, forecast, presentForecast: null }
+  return { preview, notes }
+}
+
+function* report({ nowMs, rules, forecast, presentForecast }: RetentionPreviewData): Iterable<string> {
+  const titles = ['RULE', 'KEPT FOR', 'SERIES', 'SIZE', 'WILL NEED', 'OLDEST SAMPLE', 'GOES NEXT']
+  const rows = rules.map((rule) => cellsOf(rule, rules.length > 1 ? 'all other series' : 'all series', nowMs))
+  yield layOutColumns([titles, ...rows].map((cells) => cells.join('\t')).join('\n'))
+  yield ''
+  if (forecast === null) return yield 'There is no forecast yet: it needs two scrapes, or other new samples.'
+
+  const presentBytes = presentForecast?.neededBytes ?? null
+  const comparison = presentBytes === null ? '' : `, instead of ${sizeText(presentBytes)} with the present retention`
+  if (forecast.neededBytes !== null)
+    yield `The data directory will need ${sizeText(forecast.neededBytes)}${comparison}.`
+  yield limitText(forecast)
+}
+
+function cellsOf(rule: RulePreview, others: string, nowMs: number): string[] {
+  const { match, timeMs, series, bytes, neededBytes, oldestMs, next } = rule
+  const when = next === null || next.atMs <= nowMs ? 'now' : `on ${minuteText(next.atMs)}`
+  return [
+    oneLine(match ?? '') || others,
+    timeMs === null ? 'ever' : printDuration(timeMs),
+    String(series),
+    sizeText(bytes),
+    neededBytes === null ? '-' : sizeText(neededBytes),
+    oldestMs === null ? '-' : minuteText(oldestMs),
+    next === null ? '-' : `${sizeText(next.bytes)} of ${next.series} series ${when}`,
+  ]
+}
+
+function limitText({ limit, roomBytes, fitsMs, fullInMs }: StorageForecast): string {
+  if (fullInMs === 0) return 'The disk is almost full. Free some space, or new samples will be lost.'
+  if (fullInMs !== null) return `The disk will be full in about ${roughDuration(fullInMs)}.`
+  if (roomBytes === null || fitsMs === null) return 'The free space is unknown.'
+  if (limit === 'size') return `The size limit keeps about ${roughDuration(fitsMs)}.`
+  return `That fits: there is room for ${sizeText(roomBytes)}.`
+}
+
+function roughDuration(ms: number): string {
+  const unitMs = [86_400_000, 3_600_000].find((one) => ms >= 2 * one) ?? 60_000
+  return printDuration(Math.round(ms / unitMs) * unitMs)
+}
+
+/** `2027-01-03 14:00Z`. */
+const minuteText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')}Z`

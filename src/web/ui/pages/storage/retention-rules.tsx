@@ -1,0 +1,67 @@
+// The retention rules of this server, and a place to try others.
+import { useState } from 'preact/hooks'
+import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
+import type { RetentionRulesStatus } from '../../../../../protocols/http/retention-rules.ts'
+import type { StorageData } from '../../../../../protocols/http/storage-responses.ts'
+import { Button } from '../../design/button.tsx'
+import { Notice } from '../../design/notice.tsx'
+import { bytesText } from '../../parts/bytes-text.ts'
+import { sentence } from '../../text.ts'
+import styles from './disk-usage.module.css'
+import { counted, minuteText, warningText } from './outlook.ts'
+import { RuleEditor } from './rule-editor.tsx'
+import { RuleTable } from './rule-table.tsx'
+
+export function RetentionRules({ data }: { data: StorageData }) {
+  const { nowMs, hasBucket, rules, rulesStatus, rulesText } = data
+  const [isTrying, setTrying] = useState(false)
+  if (hasBucket) return null
+  return (
+    <section>
+      <div class={styles.title}>
+        <h3>Retention rules</h3>
+        <Button aria-expanded={isTrying} onClick={() => setTrying(!isTrying)}>
+          {isTrying ? 'Close' : 'Try rules'}
+        </Button>
+      </div>
+      {rulesStatus !== null && <Status status={rulesStatus} />}
+      {rulesStatus === null && !isTrying && (
+        <p class="hint">All series are kept equally long. Rules can keep some metrics longer, and the rest shorter.</p>
+      )}
+      {isTrying && <RuleEditor data={data} initial={rulesText} />}
+      {!isTrying && rulesStatus !== null && <RuleTable rules={rules} nowMs={nowMs} />}
+    </section>
+  )
+}
+
+function Status({
+  status: { file, waiting, holds, warnings, pendingBlocks, removed },
+}: {
+  status: RetentionRulesStatus
+}) {
+  const isPaused = holds.some(({ reason }) => reason === 'members')
+  return (
+    <>
+      <p class="hint">
+        From <code class="name">{file}</code>.
+        {pendingBlocks > 0 && ` Left to rewrite: ${counted(pendingBlocks, 'block')}.`}
+        {removed.bytes > 0 && ` They have freed ${bytesText(removed.bytes)} since the server started.`}
+      </p>
+      {waiting !== null && !isPaused && (
+        <Notice kind="info" manual={manualTopics.retentionDelay}>
+          <b>These rules take effect on {minuteText(waiting.untilMs)}.</b> Until then, they remove only what the
+          previous ones did, and you can still change them.
+        </Notice>
+      )}
+      {holds.map(({ why, blocks }) => (
+        <Notice key={why} manual={manualTopics.retentionHeld}>
+          <b>{blocks === null ? 'The rules remove nothing for now:' : `${counted(blocks, 'block')} waiting:`}</b>{' '}
+          {sentence(why)}
+        </Notice>
+      ))}
+      {warnings.map((warning) => (
+        <Notice key={warning}>{warningText(warning)}</Notice>
+      ))}
+    </>
+  )
+}
