@@ -55,6 +55,9 @@ server:
   # How long to keep samples, and the maximum size of blocks, such as 50GB.
   retention: 15d
   retentionSize: ''
+  # Keeps some series for less than `retention`: the content of --storage.retention.file, such as
+  # { rules: [{ match: '{__name__=~"slo:.*"}', time: 2y }, { time: 30d }] }
+  retentionRules: {}
   # URL under which users reach the server.
   baseURL: ''
   # More flags of `promhive serve`: `web.enable-admin-api`, or `name: value` under extraArgs. They replace flags of the chart with the same name.

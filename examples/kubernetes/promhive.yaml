@@ -3217,7 +3217,7 @@ data:
       - alert: PromhiveSeriesLimitNear
         annotations:
           description: '{{ $value | humanizePercentage }} of the limit by {{ $labels.by
-            }} {{ $labels.value }} is used. /tsdb-status shows what has grown.'
+            }} {{ $labels.value }} is used. /tsdb-status?view=series shows what has grown.'
           summary: New series will soon be refused.
         expr: promhive_series_limit_used{job="promhive"} / promhive_series_limit{job="promhive"}
           > 0.8
@@ -3227,7 +3227,8 @@ data:
       - alert: PromhiveSeriesRefused
         annotations:
           description: The limit by {{ $labels.by }} {{ $labels.value }} has refused {{
-            $value | humanize }} samples. /tsdb-status names the metric and the label.
+            $value | humanize }} samples. /tsdb-status?view=series names the metric and
+            the label.
           summary: New series are refused, so queries and alerts may miss data.
         expr: |
           increase(promhive_series_limit_refused_samples_total{job="promhive"}[5m]) > 0

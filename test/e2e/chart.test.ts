@@ -9,6 +9,7 @@ import { parseAllDocuments } from 'yaml'
 import { loadAlertmanagerConfig } from '../../src/config/alertmanager/alertmanager-config.ts'
 import { parseAlertmanagerFlags } from '../../src/config/alertmanager/alertmanager-flags.ts'
 import { parseConfig } from '../../src/config/prometheus-config.ts'
+import { parseRetentionRules } from '../../src/config/retention/rules-file.ts'
 import { parseServeFlags, unsupportedFlags } from '../../src/config/serve-flags.ts'
 import { labelPairs, labelsFrom } from '../../src/core/model/labels.ts'
 import { parseAddress } from '../../src/core/model/net/address.ts'
@@ -130,6 +131,34 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
     ],
   ] // prettier-ignore
   it.each(variants)('renders objects that fit together: %s', (_, args) => check(template(...args)))
+
+  describe('retention rules', () => {
+    const rules = [{ match: `{__name__=~"slo:.*|up", job!='a: b'}`, time: '2y' }, { time: '30d' }]
+    const withRules = ['--set-json', `server.retentionRules=${JSON.stringify({ rules, delay: '1h' })}`]
+
+    it('become a file that the server reads', () => {
+      const objects = template(...withRules, '--set', 'server.retention=730d')
+      check(objects)
+      expect(containerOf(objects, 'promhive').args).toContain('--storage.retention.file=/etc/promhive/retention.yml')
+      const text = find(objects, 'ConfigMap', 'promhive').data!['retention.yml']!
+      expect(parseRetentionRules(text, { path: 'retention.yml', generalMs: 0 }).rules).toMatchObject({
+        rules: [
+          { match: rules[0].match, timeMs: 730 * 86_400_000 },
+          { match: '', timeMs: 30 * 86_400_000 },
+        ],
+        delayMs: 3_600_000,
+      })
+    })
+
+    it.each([
+      ['server.retention=1y52w', 'set server.retention=2y'],
+      ['server.retention=2y,extraConfig.storage.tsdb.retention.time=90d', 'only shorten the retention of 90d'],
+      ['server.retention=2y,server.extraArgs.objstore\\.config-file=/bucket.yml', 'cannot be used with a bucket'],
+      ['server.retention=2y,image.tag=0.8.0', 'needs an image'],
+    ])('are refused if a pod would not start: %s', (values, message) => {
+      expect(() => template(...withRules, '--set', values)).toThrow(message)
+    })
+  })
 
   it('has dashboards and a data source that the sidecar of Grafana finds', () => {
     const set = 'grafana.dashboards.enabled=true,grafana.dashboards.label=shown,grafana.datasource.isDefault=true'

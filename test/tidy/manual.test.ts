@@ -84,6 +84,8 @@ it.each([
   { name: 'a question', query: 'how do I delete series?', page: 'deleting' },
   { name: 'a symptom', query: 'NATS is down', page: 'runbook' },
   { name: 'the beginning of a word', query: 'pushgat', page: 'pushgateway' },
+  { name: 'a wish', query: 'keep some metrics longer', page: 'retention' },
+  { name: 'an emergency', query: 'disk full', page: 'retention' },
   { name: 'a typo', query: 'opentelemtry', page: 'opentelemetry' },
 ])('the search understands $name', ({ query, page }) => {
   const hits = search(query, { hitsMax: 3, needsAllWords: true })

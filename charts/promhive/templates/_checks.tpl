@@ -37,3 +37,32 @@ receivers but keeps its route. The Alertmanager reports all other mistakes.
 {{- include "promhive.checkReceivers" (list . $names) -}}
 {{- end -}}
 {{- end -}}
+
+{{/* Finds the retention rules with which a pod would not start. */}}
+{{- define "promhive.checkRetentionRules" -}}
+{{- $flags := fromJson (include "promhive.userFlags" .Values.server) -}}
+{{- if not (include "promhive.imageIsAtLeast" (list . "0.9")) -}}
+{{- fail "server.retentionRules needs an image of Promhive 0.9 or later" -}}
+{{- end -}}
+{{- if or (get $flags "objstore.config-file") (get $flags "objstore.config") -}}
+{{- fail "server.retentionRules cannot be used with a bucket, which keeps all series for its own retention" -}}
+{{- end -}}
+{{- $ofFlags := default .Values.server.retention (get $flags "storage.tsdb.retention.time") -}}
+{{- $general := toString (dig "storage" "tsdb" "retention" "time" $ofFlags (default dict .Values.extraConfig)) -}}
+{{- $generalMs := int64 (include "promhive.milliseconds" $general) -}}
+{{- range .Values.server.retentionRules.rules -}}
+{{- if and (gt $generalMs 0) (gt (int64 (include "promhive.milliseconds" .time)) $generalMs) -}}
+{{- fail (printf "server.retentionRules keeps series for %s, but a rule can only shorten the retention of %s: set server.retention=%s" .time $general .time) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The length of a duration such as 1d12h. */}}
+{{- define "promhive.milliseconds" -}}
+{{- $units := dict "ms" 1 "s" 1000 "m" 60000 "h" 3600000 "d" 86400000 "w" 604800000 "y" 31536000000 -}}
+{{- $sum := 0 -}}
+{{- range regexFindAll "[0-9]+(ms|[smhdwy])" . -1 -}}
+{{- $sum = add $sum (mul (atoi (regexFind "[0-9]+" .)) (get $units (regexFind "[a-z]+" .))) -}}
+{{- end -}}
+{{- $sum -}}
+{{- end -}}

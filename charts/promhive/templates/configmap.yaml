@@ -123,6 +123,10 @@ metadata:
 data:
   prometheus.yml: |
     {{- toYaml $config | nindent 4 }}
+  {{- with .Values.server.retentionRules }}
+  retention.yml: |
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   {{- range $file, $rules := .Values.ruleFiles }}
   rules_{{ trimSuffix ".yml" (trimSuffix ".yaml" $file) }}.yml: |
     {{- toYaml $rules | nindent 4 }}

@@ -11,6 +11,10 @@
 {{- with .retentionSize }}
 {{- $flags = append $flags (print "storage.tsdb.retention.size=" .) }}
 {{- end }}
+{{- if .retentionRules }}
+{{- include "promhive.checkRetentionRules" $ }}
+{{- $flags = append $flags "storage.retention.file=/etc/promhive/retention.yml" }}
+{{- end }}
 {{- $access := include "promhive.accessSecret" $ }}
 {{- if $access }}
 {{- $flags = append $flags "web.access.file=/etc/access/access.yml" }}

@@ -257,6 +257,20 @@ describe('join', { timeout }, () => {
     expect(second.read(path)).toBe('# theirs')
   })
 
+  it.each(['/etc/promhive/retention.yml', '/etc/prometheus/retention.yml'])(
+    'brings the retention rules in %s, and pull their changes',
+    async (path) => {
+      const flag = `--storage.retention.file=${path}`
+      const { first, second } = await twoMachines({ words: [flag], files: { [path]: 'rules: [{ time: 7d }]' } })
+      await second.join(first)
+      expect([second.read(path), second.words().includes(flag)]).toEqual(['rules: [{ time: 7d }]', true])
+
+      first.write(path, 'rules: [{ time: 3d }]')
+      await second.pull(first)
+      expect(second.read(path)).toBe('rules: [{ time: 3d }]')
+    },
+  )
+
   it('writes to an unusual directory only with consent', async () => {
     const configFile = '/opt/monitoring/main.yml'
     const { first, second } = await twoMachines({ configFile, files: { [configFile]: '{}' } })
