@@ -65,6 +65,8 @@ type RuleValue = ValueOf<typeof rule>
 export type RuleChecks = Readonly<{
   /** Returns the problem with an expression, in PromQL's words, or null. */
   checkExpr: (expr: string) => string | null
+  /** Returns a hint for an expression that has a problem, if there is one. */
+  hintForExpr?: (expr: string) => string | undefined
   /** Returns the problem with a template of an alert's labels or annotations, or null. */
   checkTemplate: (template: string, alert: string) => string | null
   nameValidation?: NameValidation
@@ -215,14 +217,14 @@ function resourceSpec(root: YamlNode): YamlNode | undefined {
 
 function checkRule(value: RuleValue, groupName: string, index: number, checks: RuleChecks, reader: Reader): void {
   const name = value.alert === '' ? value.record : value.alert
-  const report = (where: Where, message: string): void =>
-    reader.problemIn(value, where, `group ${quote(groupName)}, rule ${index + 1}, ${quote(name)}: ${message}`)
+  const report = (where: Where, message: string, hint?: string): void =>
+    reader.problemIn(value, where, `group ${quote(groupName)}, rule ${index + 1}, ${quote(name)}: ${message}`, hint)
   const { record, alert, expr } = value
   if (record !== '' && alert !== '') report('record', "only one of 'record' and 'alert' must be set")
   if (record === '' && alert === '') report(null, "one of 'record' or 'alert' must be set")
   const exprWrong = expr === '' ? null : checks.checkExpr(expr)
   if (expr === '') report('expr', "field 'expr' must be set in rule")
-  else if (exprWrong !== null) report('expr', `could not parse expression: ${exprWrong}`)
+  else if (exprWrong !== null) report('expr', `could not parse expression: ${exprWrong}`, checks.hintForExpr?.(expr))
   if (record !== '') {
     if (Object.keys(value.annotations).length > 0)
       report('annotations', "invalid field 'annotations' in recording rule")

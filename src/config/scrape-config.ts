@@ -77,13 +77,16 @@ export type ScrapeValue = ValueOf<typeof scrapeConfig>
 
 export const scrapeConfigList = list(scrapeConfig, '[]*config.ScrapeConfig', emptyScrapeConfig)
 
+const addressHint = 'write only HOST:PORT, without http://. The settings scheme and metrics_path have the rest of a URL'
+
 /** Reports URLs instead of addresses, unless relabeling may convert them. */
 export function checkStaticTargets(value: { readonly relabel_configs: readonly unknown[] }, report: Report): void {
   if (value.relabel_configs.length > 0) return
   const groups = (value as unknown as { static_configs: readonly StaticGroup[] }).static_configs
   groups.forEach(({ targets }, i) =>
     targets.forEach((target, k) => {
-      if (target.includes('/')) report(['static_configs', i, 'targets', k], `${quote(target)} is not a valid hostname`)
+      if (target.includes('/'))
+        report(['static_configs', i, 'targets', k], `${quote(target)} is not a valid hostname`, addressHint)
     }),
   )
 }

@@ -1,6 +1,7 @@
 import { messageOf } from '../core/base/errors.ts'
+import { isExplanation } from '../core/schema/problem.ts'
 
-const linesMax = 20
+const problemsMax = 20
 const lineLengthMax = 500
 
 /**
@@ -11,15 +12,19 @@ export function reloadProblems(thrown: unknown): string[] {
   const all = messageOf(thrown).split('\n')
   // The first of several lines only counts the others
   const lines = all.length > 1 ? all.slice(1) : all
-  const shown = lines.slice(0, linesMax).map((line) =>
-    line
-      .slice(0, lineLengthMax)
-      .replace(
-        /(cannot unmarshal) (?:(!!\w+)|\S+)(?: `.*`)? into/,
-        (_, verb: string, tag = 'a value') => `${verb} ${tag} into`,
-      )
-      .replace(/anchor '.*'/, 'anchor')
-      .replace(/\b[\w+.-]+:\/\/[^"]*/g, '<URL>'),
-  )
-  return lines.length > linesMax ? [...shown, `${lines.length - linesMax} more problems are in the log`] : shown
+
+  const starts = lines.flatMap((line, i) => (isExplanation(line) ? [] : i))
+  const shown = lines.slice(0, starts[problemsMax]).map((line) => (isExplanation(line) ? line : withoutValues(line)))
+  return starts.length > problemsMax ? [...shown, `${starts.length - problemsMax} more problems are in the log`] : shown
+}
+
+function withoutValues(line: string): string {
+  return line
+    .slice(0, lineLengthMax)
+    .replace(
+      /(cannot unmarshal) (?:(!!\w+)|\S+)(?: `.*`)? into/,
+      (_, verb: string, tag = 'a value') => `${verb} ${tag} into`,
+    )
+    .replace(/anchor '.*'/, 'anchor')
+    .replace(/\b[\w+.-]+:\/\/[^"]*/g, '<URL>')
 }

@@ -5,7 +5,7 @@ import type { Templates } from '../../alerting/alertmanager/templates/templates.
 import { Secret } from '../../core/base/secret.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../core/schema/problem.ts'
+import { explainProblem } from '../../core/schema/problem.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Session } from './session.ts'
 import { sampleNotification, templatesOf } from './templates.ts'
@@ -16,7 +16,7 @@ export function checkConfigs(files: readonly string[], { mode, envOf, io }: Sess
   for (const file of files) {
     const { config, problems } = loadAlertmanagerConfig(file, { readFile: io.readFile, mode, env: envOf?.(file) })
     if (config === null) {
-      io.print(`Checking '${file}'  FAILED: ${problems.map(printProblem).join('\n  ')}\n`)
+      io.print(`Checking '${file}'  FAILED: ${problems.map(explainProblem).join('\n  ')}\n`)
       failed++
       continue
     }

@@ -1,4 +1,5 @@
 // `route` and `inhibit_rules` of alertmanager.yml. Source: alertmanager config.Route, config/common.InhibitRule.
+import { spellingHint } from '../../core/schema/problem.ts'
 import { isLabelName } from '../../alerting/alertmanager/matching/matchers.ts'
 import type { InhibitRuleOptions } from '../../alerting/alertmanager/muting/inhibition.ts'
 import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
@@ -106,12 +107,22 @@ export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader)
   if (root.continue) reader.problemIn(root, 'continue', 'cannot have continue in root route')
   const check = (route: RouteValue): void => {
     if (route.receiver !== '' && !names.receivers.has(route.receiver)) {
-      reader.problemIn(route, 'receiver', `undefined receiver ${quote(route.receiver)} used in route`)
+      reader.problemIn(
+        route,
+        'receiver',
+        `undefined receiver ${quote(route.receiver)} used in route`,
+        spellingHint(route.receiver, names.receivers),
+      )
     }
     for (const key of ['mute_time_intervals', 'active_time_intervals'] as const) {
       route[key].forEach((name, i) => {
         if (!names.timeIntervals.has(name))
-          reader.problemIn(route, [key, i], `undefined time interval ${quote(name)} used in route`)
+          reader.problemIn(
+            route,
+            [key, i],
+            `undefined time interval ${quote(name)} used in route`,
+            spellingHint(name, names.timeIntervals),
+          )
       })
     }
     route.routes.forEach(check)

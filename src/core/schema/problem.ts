@@ -2,12 +2,24 @@
 // because of invalid text.
 
 import { showHidden } from '../base/hidden-characters.ts'
+import type { Excerpt } from '../yaml/excerpt.ts'
 
 /**
  * Line and column count from 1; they are 0 if the problem concerns the whole file. `path` is '' or, for example,
  * `scrape_configs[0].job_name`.
  */
-export type ConfigProblem = Readonly<{ file: string; line: number; column: number; path: string; message: string }>
+export type ConfigProblem = Readonly<{
+  file: string
+  line: number
+  column: number
+  path: string
+  /** In the words of Prometheus, which scripts may rely on. */
+  message: string
+  /** The line to correct, without its secrets. */
+  excerpt?: Excerpt
+  /** What to do, in plain words. Never quotes a value that may be a secret. */
+  hint?: string
+}>
 
 /** `prometheus.yml:12:5: scrape_configs[0].scrape_interval: not a valid duration string: "abc"`. */
 export function printProblem(problem: ConfigProblem): string {
@@ -15,6 +27,25 @@ export function printProblem(problem: ConfigProblem): string {
   return showHidden(
     problem.path === '' ? `${place}: ${problem.message}` : `${place}: ${problem.path}: ${problem.message}`,
   )
+}
+
+/** The line of `printProblem`, followed by indented ones for a person who edits the file. */
+export function explainProblem(problem: ConfigProblem): string {
+  const { excerpt, hint } = problem
+  return [
+    printProblem(problem),
+    ...(excerpt === undefined ? [] : [`    ${excerpt.line} | ${showHidden(excerpt.text)}`]),
+    ...(hint === undefined ? [] : [`    hint: ${showHidden(hint)}`]),
+  ].join('\n')
+}
+
+/** Whether `explainProblem` has added this line. Such a line has no secrets. */
+export const isExplanation = (line: string): boolean => /^ {4}(\d+ \| |hint: )/.test(line)
+
+/** A hint for a misspelt name; undefined if no known name is similar. */
+export function spellingHint(name: string, known: Iterable<string>): string | undefined {
+  const near = nearestName(name, known)
+  return near === null ? undefined : `did you mean ${near}?`
 }
 
 /** The known name that is most similar to a misspelt one, or null if none is similar. */

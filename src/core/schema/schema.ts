@@ -16,6 +16,7 @@ import { expandedTag, isNull, resolveScalar, resolveTyped } from '../yaml/scalar
 import type { YamlNode, YamlPair, YamlScalar, YamlTree } from '../yaml/tree.ts'
 import { DumpMap } from './dump.ts'
 import type { Dump } from './dump.ts'
+import { expected, unknownKeyHint } from './hints.ts'
 import { nearestName } from './problem.ts'
 import type { ConfigProblem } from './problem.ts'
 import { printGoDuration, readGoDuration } from '../model/go-duration.ts'
@@ -69,7 +70,7 @@ export type ValueOf<S> = S extends Schema<infer T> ? T : never
  * `['queue_config', 'max_shards']`.
  */
 export type Where = string | null | readonly (string | number)[]
-export type Report = (where: Where, message: string) => void
+export type Report = (where: Where, message: string, hint?: string) => void
 
 /**
  * The state of reading one file: its name, its directory for relative paths, its problems, and the position of every
@@ -116,9 +117,10 @@ export class Reader {
   }
 
   /** Reports a problem. Returns undefined, so that a failing `read` can return the call. */
-  problem(at: number, path: string, message: string): undefined {
-    if (this.problems.length < problemsMax)
-      this.problems.push({ file: this.file, ...this.tree.place(at), path, message })
+  problem(at: number, path: string, message: string, hint?: string): undefined {
+    const { file, tree, problems } = this
+    if (problems.length < problemsMax)
+      problems.push({ file, ...tree.place(at), path, message, ...tree.explanation(at, hint) })
     return undefined
   }
 
@@ -138,7 +140,7 @@ export class Reader {
    * Reports a problem with a struct that was read before, at the position of `where`, or as close to it as the file
    * permits.
    */
-  problemIn(value: object, where: Where, message: string): void {
+  problemIn(value: object, where: Where, message: string, hint?: string): void {
     const place = this.#places.get(value)
     const steps =
       where === null ? [] : Array.isArray(where) ? (where as readonly (string | number)[]) : [where as string]
@@ -158,7 +160,7 @@ export class Reader {
         at = pair?.key.at ?? at
       }
     }
-    this.problem(at, path, message)
+    this.problem(at, path, message, hint)
   }
 
   /** Line and column of a struct that was read before. */
@@ -186,12 +188,12 @@ function joinPath(path: string, key: string): string {
 }
 
 /** Reports "cannot unmarshal !!str `abc` into int", the message of go-yaml. */
-function mismatch(node: YamlNode, reader: Reader, path: string, into: string): undefined {
+function mismatch(node: YamlNode, reader: Reader, path: string, into: string, hint: string): undefined {
   // The value may be a secret in the wrong place
   if (node.tag === expandedTag)
-    return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`)
+    return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`, hint)
 
-  return reader.problem(node.at, path, `cannot unmarshal ${tagOf(node)}${excerptOf(node)} into ${into}`)
+  return reader.problem(node.at, path, `cannot unmarshal ${tagOf(node)}${excerptOf(node)} into ${into}`, hint)
 }
 
 function tagOf(node: YamlNode): string {
@@ -227,7 +229,7 @@ export function text(options: TextOptions = {}): Schema<string> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return ''
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, options.into ?? 'string')
+      if (node.kind !== 'scalar') return mismatch(node, reader, path, options.into ?? 'string', expected.text)
       const why = options.check?.(node.text) ?? null
       return why === null ? node.text : reader.problem(node.at, path, why)
     },
@@ -275,7 +277,7 @@ export function secret(): Schema<Secret> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return empty
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'string')
+      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'string', expected.text)
       reader.secrets.set(node, path)
       return new Secret(node.text)
     },
@@ -301,7 +303,7 @@ export function bool(): Schema<boolean> {
     read(node, reader, path) {
       if (isNull(node)) return false
       const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
-      return resolved?.tag === '!!bool' ? resolved.value : mismatch(node, reader, path, 'bool')
+      return resolved?.tag === '!!bool' ? resolved.value : mismatch(node, reader, path, 'bool', expected.bool)
     },
     zero: () => false,
     isZero: (value) => !value,
@@ -316,7 +318,7 @@ function number(into: string, convert: (value: number) => number | null): Schema
       if (isNull(node)) return 0
       const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
       const value = resolved?.tag === '!!int' || resolved?.tag === '!!float' ? convert(Number(resolved.value)) : null
-      return value ?? mismatch(node, reader, path, into)
+      return value ?? mismatch(node, reader, path, into, expected.number)
     },
     zero: () => 0,
     isZero: (value) => value === 0,
@@ -346,7 +348,7 @@ export function uint64(): Schema<number | bigint> {
       const value = isFinite
         ? BigInt(typeof resolved.value === 'number' ? Math.trunc(resolved.value) : resolved.value)
         : -1n
-      if (value < 0n || value >= 1n << 64n) return mismatch(node, reader, path, 'uint64')
+      if (value < 0n || value >= 1n << 64n) return mismatch(node, reader, path, 'uint64', expected.number)
       return value <= Number.MAX_SAFE_INTEGER ? Number(value) : value
     },
     zero: () => 0,
@@ -357,10 +359,14 @@ export function uint64(): Schema<number | bigint> {
 
 /** A duration in milliseconds. */
 export function duration(): Schema<number> {
-  return measure((text) => {
-    const { ms, problem } = parseDuration(text)
-    return problem === null ? ms : { problem }
-  }, printDuration)
+  return measure(
+    (text) => {
+      const { ms, problem } = parseDuration(text)
+      return problem === null ? ms : { problem }
+    },
+    printDuration,
+    expected.duration,
+  )
 }
 
 /** A duration in Go's format, text with units, or a number of nanoseconds. The value is in milliseconds. */
@@ -368,11 +374,11 @@ export function goDuration(): Schema<number> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'time.Duration')
+      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'time.Duration', expected.duration)
       const resolved = resolveTyped(node)
       if (resolved.tag === '!!int') return Number(resolved.value) / 1e6
       const value = readGoDuration(node.text)
-      return typeof value === 'number' ? value : mismatch(node, reader, path, 'time.Duration')
+      return typeof value === 'number' ? value : mismatch(node, reader, path, 'time.Duration', expected.duration)
     },
     zero: () => 0,
     isZero: (value) => value === 0,
@@ -382,19 +388,20 @@ export function goDuration(): Schema<number> {
 
 /** A size in bytes. Numbers without a unit are rejected. */
 export function size(): Schema<number> {
-  return measure(readSize, printSize)
+  return measure(readSize, printSize, expected.size)
 }
 
 function measure(
   parse: (text: string) => number | { problem: string },
   print: (value: number) => string,
+  hint: string,
 ): Schema<number> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'string')
+      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'string', expected.text)
       const value = parse(node.text)
-      return typeof value === 'number' ? value : reader.problem(node.at, path, value.problem)
+      return typeof value === 'number' ? value : reader.problem(node.at, path, value.problem, hint)
     },
     zero: () => 0,
     isZero: (value) => value === 0,
@@ -452,7 +459,7 @@ function readList<T, Null>(
 ): Read<readonly T[] | Null> {
   return stepwise<readonly T[] | Null>(function* (node, reader, path) {
     if (isNull(node)) return ifNull
-    if (node.kind !== 'list') return mismatch(node, reader, path, into)
+    if (node.kind !== 'list') return mismatch(node, reader, path, into, expected.list)
 
     const out: T[] = []
     for (const [i, child] of node.items.entries()) {
@@ -482,7 +489,7 @@ export function map<T>(
     item,
     read(node, reader, path) {
       if (isNull(node)) return Object.freeze({})
-      if (node.kind !== 'map') return mismatch(node, reader, path, into)
+      if (node.kind !== 'map') return mismatch(node, reader, path, into, expected.settings)
 
       const entries: [string, T][] = []
       const seen = new Map<string, number>()
@@ -601,7 +608,7 @@ export function struct<F extends Fields>(
         reader.remember(empty, node, path, { broken: false })
         return empty
       }
-      if (node.kind !== 'map') return mismatch(node, reader, path, typeName)
+      if (node.kind !== 'map') return mismatch(node, reader, path, typeName, expected.settings)
 
       const out: Record<string, unknown> = {}
       let broken = false
@@ -611,7 +618,12 @@ export function struct<F extends Fields>(
         const member = known.get(name)
         if (member === undefined) {
           if (!reader.ignoreUnknown) {
-            reader.problem(key.at, joinPath(path, name), unknownField(name, typeName, names))
+            reader.problem(
+              key.at,
+              joinPath(path, name),
+              unknownField(name, typeName, names),
+              unknownKeyHint(name, fields, path),
+            )
           }
           continue
         }
@@ -633,7 +645,7 @@ export function struct<F extends Fields>(
       reader.remember(result, node, path, { broken })
       if (!broken && options.check !== undefined) {
         const before = reader.problems.length
-        const changed = options.check(result, (key, message) => reader.problemIn(result, key, message))
+        const changed = options.check(result, (...problem) => reader.problemIn(result, ...problem))
         const failed = reader.problems.length > before
         if (changed !== undefined && changed !== result) result = reader.moved(result, changed as Value)
         if (failed) reader.remember(result, node, path, { broken: true })

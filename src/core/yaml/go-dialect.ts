@@ -21,9 +21,13 @@ export type StrictYaml = Readonly<{
    * error.
    */
   doubts: readonly Doubt[]
+  /** The quoted texts that do not end in their first line, which may lack their closing quote. */
+  longQuotes: readonly Span[]
   /** Whether the text is one document without anchors, aliases and tags, and was converted to its end. */
   isSimple: boolean
 }>
+
+type Span = Readonly<{ start: number; end: number }>
 
 /** `certain`: go-yaml reports an error here, too. */
 export type Doubt = Readonly<{ at: number; message: string; certain: boolean }>
@@ -37,7 +41,7 @@ export function* strictYaml(original: string): Steps<StrictYaml> {
   const rewriting = new Rewriting(source)
   const scanner = new Scanner(source, rewriting)
   for (let tokens = 1; scanner.next(); tokens++) if (tokens % tokensPerStep === 0) yield
-  return { ...rewriting.finish(), doubts: scanner.doubts, isSimple: scanner.isSimple }
+  return { ...rewriting.finish(), doubts: scanner.doubts, longQuotes: scanner.longQuotes, isSimple: scanner.isSimple }
 }
 
 /** A copy of a text in which some parts are replaced, from start to end. */
@@ -157,6 +161,7 @@ type SimpleKey = Readonly<{ line: number; at: number; column: number }>
  */
 class Scanner {
   readonly doubts: Doubt[] = []
+  readonly longQuotes: Span[] = []
   isSimple = true
   readonly #text: string
   readonly #out: Rewriting
@@ -300,10 +305,15 @@ class Scanner {
       case '>':
         return !inFlow && this.#blockScalar(char === '|')
       case "'":
-      case '"':
+      case '"': {
         this.#mayBeKey()
         this.#keyAllowed = false
-        return this.#quoted(char)
+        const start = this.#at
+        const line = this.#line
+        const isValid = this.#quoted(char)
+        if (!isValid || this.#line !== line) this.longQuotes.push({ start, end: this.#at })
+        return isValid
+      }
       case '%':
       case '@':
       case '`':

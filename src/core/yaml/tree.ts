@@ -4,12 +4,13 @@
 //
 // Functions that return `Steps` are generators, which yield so that a large file does not block the thread.
 import { isAlias, isCollection, isMap, isScalar } from 'yaml'
-import type { Node, Scalar, YAMLMap, YAMLSeq } from 'yaml'
+import type { Node, Scalar, YAMLError, YAMLMap, YAMLSeq } from 'yaml'
 import { limits } from '../base/limits.ts'
 import { hiddenCharacter } from '../base/hidden-characters.ts'
 import { messageOf } from '../base/errors.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { firstDocument, type FirstDocument } from './documents.ts'
+import { maskedLine, type Excerpt } from './excerpt.ts'
 import { strictYaml } from './go-dialect.ts'
 import { withoutKnownItems, type KnownItems } from './list-items.ts'
 
@@ -34,7 +35,11 @@ export type YamlNode = YamlScalar | YamlMap | YamlList
  * Line and column begin at 1; 0 if the problem concerns the whole file.
  * `path` is '' for a problem of syntax.
  */
-export type YamlProblem = Readonly<{ file: string; line: number; column: number; path: string; message: string }>
+export type YamlProblem = Readonly<{ file: string; line: number; column: number; path: string; message: string }> &
+  Explanation
+
+/** For a person who edits the file: the line to correct, and what to do. */
+type Explanation = Readonly<{ excerpt?: Excerpt; hint?: string }>
 
 export type YamlTree = Readonly<{
   /** A null scalar if the document is empty or could not be parsed. */
@@ -49,11 +54,14 @@ export type YamlTree = Readonly<{
   itemDigests: readonly string[]
   /** Line and column of an offset, which both begin at 1. */
   place(at: number): { line: number; column: number }
+  /** Explains a problem at an offset. */
+  explanation(at: number, hint?: string): Explanation
 }>
 
 /** Limits the nesting of maps and lists. */
 const depthMax = 100
 const syntaxProblemsMax = 20
+const lineCharactersMax = 4_096
 const nodesPerStep = 1_000
 
 const nullAt = (at: number): YamlScalar => ({ kind: 'scalar', text: '', plain: true, tag: '', at })
@@ -73,8 +81,21 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
 export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, known?: KnownItems): Steps<YamlTree> {
   const problems: YamlProblem[] = []
   const place = placesIn(text)
-  const report = (at: number, message: string): void => void problems.push({ file, ...place(at), path: '', message })
-  const empty = (documents: number): YamlTree => ({ root: nullAt(0), documents, problems, place, itemDigests: [] })
+  const explanation: YamlTree['explanation'] = (at, hint) => {
+    const { line, column } = place(at)
+    const shown = maskedLine(restOfLine(text, at - column + 1))
+    return { ...(shown.trim() !== '' && { excerpt: { line, text: shown } }), ...(hint !== undefined && { hint }) }
+  }
+  const report = (at: number, message: string, explained: Explanation = {}): void =>
+    void problems.push({ file, ...place(at), path: '', message, ...explained })
+  const empty = (documents: number): YamlTree => ({
+    root: nullAt(0),
+    documents,
+    problems,
+    place,
+    explanation,
+    itemDigests: [],
+  })
 
   if (text.length > limits.configBytesMax) {
     problems.push({
@@ -117,9 +138,16 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     const { line } = place(strict.originalAt(firstError.pos[0]))
     const cause = strict.doubts.find((doubt) => doubt.certain || Math.abs(place(doubt.at).line - line) <= 1)
     if (cause !== undefined) {
-      report(cause.at, `yaml: ${cause.message}`)
+      report(cause.at, `yaml: ${cause.message}`, explanation(cause.at))
       return empty(document.count)
     }
+  }
+
+  // A quote that is not closed runs until the next one, where the parser then fails
+  const explainSyntax = (error: YAMLError, at: number): Explanation => {
+    const quote = strict.longQuotes.find(({ start, end }) => start <= at && place(end).line >= place(at).line)
+    if (quote === undefined) return explanation(at, isOfIndentation(error) ? indentationHint : undefined)
+    return explanation(quote.start, `the quote that opens in line ${place(quote.start).line} is not closed there`)
   }
 
   for (const error of document.errors) {
@@ -129,15 +157,29 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     if (problems.length >= syntaxProblemsMax || line === problems.at(-1)?.line) continue
     const lineStart = text.lastIndexOf('\n', at - 1) + 1
     const hint = hintFor(text.slice(lineStart).split('\n', 1)[0]!.replace(/\r$/, ''))
-    report(at, `yaml: ${error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message}${hint}`)
+    const message = error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message
+    report(at, `yaml: ${message}${hint}`, error === firstError ? explainSyntax(error, at) : {})
   }
   if (problems.length > 0) return empty(document.count)
 
   const root = yield* convertDocument(document, strict.originalAt, version, report)
   return root === null || problems.length > 0
     ? empty(document.count)
-    : { root, documents: document.count, problems, place, itemDigests: remaining.digests }
+    : { root, documents: document.count, problems, place, explanation, itemDigests: remaining.digests }
 }
+
+const indentationHint =
+  'check the indentation of this line and its neighbours: the keys of one section must begin in the same column. ' +
+  'A value that contains a colon and a space needs quotes'
+
+function isOfIndentation({ code, message }: YAMLError): boolean {
+  const isMissingIndicator = code === 'MISSING_CHAR' && /without - indicator|Implicit map keys/.test(message)
+  return isMissingIndicator || ['BAD_INDENT', 'BLOCK_AS_IMPLICIT_KEY', 'MULTILINE_IMPLICIT_KEY'].includes(code)
+}
+
+/** Only the beginning of a very long line, such as that of a file in JSON. */
+const restOfLine = (text: string, at: number): string =>
+  text.slice(at, at + lineCharactersMax).split(/[\r\n\u0085\u2028\u2029]/, 1)[0]!
 
 /** A likely cause of a syntax error in this line, to append to the message. */
 function hintFor(line: string): string {

@@ -13,7 +13,7 @@ import {
 import type { ConfigFiles, ConfigSource } from '../../config/config-files.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
-import { printProblem } from '../../core/schema/problem.ts'
+import { explainProblem } from '../../core/schema/problem.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 
 export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
@@ -21,7 +21,7 @@ export function checked(path: string, { config, problems }: AlertmanagerLoadResu
   const { length } = problems
   throw new PromhiveError(
     'CONFIG_INVALID',
-    `cannot load ${path}: ${length} problem${length === 1 ? '' : 's'}\n${problems.map(printProblem).join('\n')}`,
+    `cannot load ${path}: ${length} problem${length === 1 ? '' : 's'}\n${problems.map(explainProblem).join('\n')}`,
   )
 }
 

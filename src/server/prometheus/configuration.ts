@@ -13,7 +13,7 @@ import { pathExists } from '../../core/ports/node/exists.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { noSeriesLimits } from '../../core/model/series-limits.ts'
 import { loadSeriesLimits } from '../../config/series-limits-config.ts'
-import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
+import { explainProblem, type ConfigProblem } from '../../core/schema/problem.ts'
 import { readText, type ConfigFiles, type ConfigSource } from '../../config/config-files.ts'
 import { parseRetentionRules } from '../../config/retention/rules-file.ts'
 import { loadConfigSteps, type PrometheusConfig } from '../../config/prometheus-config.ts'
@@ -117,7 +117,7 @@ function* readConfig(settings: LoadSettings, given: ConfigSource, before?: Prome
     agent: settings.isAgent ?? false,
   }
   const { config, problems } = yield* loadConfigSteps(settings.configFile, options, before?.knownJobs)
-  if (config === null) throw invalid(settings.configFile, problems.map(printProblem))
+  if (config === null) throw invalid(settings.configFile, problems.map(explainProblem))
 
   if (settings.features.has('st-storage') && config.storage.floatChunkEncoding === 'xor')
     throw invalid(settings.configFile, [
@@ -139,14 +139,14 @@ function* withRules(
 ): Steps<Loaded> {
   const checks = { ...files, ...ruleChecks(settings.promql), nameValidation: config.global.metricNameValidationScheme }
   const rules = yield* loadRuleFilesSteps(config.ruleFiles, checks, before)
-  if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
+  if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(explainProblem))
 
   const { limitsFile = '', retentionFile = '' } = settings
   const problems: ConfigProblem[] = []
   const warnings = [...config.warnings, ...rules.warnings, ...missedRuleFiles(config, rules.files, files)]
   const limits: ReturnType<typeof loadSeriesLimits> =
     limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
-  if (limits === null) throw invalid(limitsFile, problems.map(printProblem))
+  if (limits === null) throw invalid(limitsFile, problems.map(explainProblem))
   const { tenants: tenantLimits, ...seriesLimits } = limits
   const retention = retentionFile === '' ? undefined : loadRetention(retentionFile, config, files)
   warnings.push(...(retention?.warnings ?? []))
@@ -176,10 +176,10 @@ function* withRules(
 function loadRetention(path: string, config: PrometheusConfig, files: ConfigFiles): LoadedRetention {
   const unreadable: ConfigProblem[] = []
   const source = readText(path, files, unreadable)
-  if (source === null) throw invalid(path, unreadable.map(printProblem))
+  if (source === null) throw invalid(path, unreadable.map(explainProblem))
 
   const { rules, problems, warnings } = parseRetentionRules(source, { path, generalMs: config.storage.retentionTimeMs })
-  if (rules === null) throw invalid(path, problems.map(printProblem))
+  if (rules === null) throw invalid(path, problems.map(explainProblem))
   return { ...rules, file: path, warnings }
 }
 

@@ -324,7 +324,10 @@ it('checks configurations: every problem, and what will not do what it says', as
   )
   expect(result).toBe(1)
   expect(out).toBe(`Checking '/bad.yml'  FAILED: /bad.yml:1:34: route.group_wait: unknown unit "q" in duration "1q"
+    1 | route: …
+    hint: expected a whole number with a unit, such as 15s, 5m or 1h30m
   /bad.yml:2:39: receivers[0].slack_configs[0]: no Slack API URL nor App token set either inline or in a file
+    2 | receivers: …
 
 Checking '/odd.yml'  SUCCESS
 Found:

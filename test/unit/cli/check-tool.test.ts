@@ -64,9 +64,13 @@ it('check config: says nothing of sections that serve acts on', () => {
 it('check config: a bad one, all problems', () => {
   const { io, err } = told({ '/p.yml': 'globl: 1\nrule_fils: []\n' })
   expect(checkConfig(['/p.yml'], options, io)).toBe(1)
-  expect(err).toEqual([
+  expect(err.join('\n').split('\n')).toEqual([
     '  FAILED: /p.yml:1:1: globl: field globl not found in type config.plain, did you mean global?',
+    '    1 | globl: …',
+    '    hint: there is no such setting: did you mean global?',
     '          /p.yml:2:1: rule_fils: field rule_fils not found in type config.plain, did you mean rule_files?',
+    '    2 | rule_fils: …',
+    '    hint: there is no such setting: did you mean rule_files?',
   ])
 })
 

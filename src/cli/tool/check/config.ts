@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { appendAll } from '../../../core/base/append-all.ts'
 import { loadConfig } from '../../../config/prometheus-config.ts'
 import type { PrometheusConfig } from '../../../config/prometheus-config.ts'
-import { printProblem } from '../../../core/schema/problem.ts'
+import { explainProblem } from '../../../core/schema/problem.ts'
 import { redactUrl } from '../../../core/model/net/url.ts'
 import { parseTargetGroups } from '../../../ingest/discovery/target-file.ts'
 import type { DiscoveryConfig } from '../../../ingest/discovery/open.ts'
@@ -96,7 +96,7 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
     expandsEnv: env !== undefined,
     agent: options.agent,
   })
-  if (loaded.config === null) return { config: null, ruleFiles: [], problems: loaded.problems.map(printProblem) }
+  if (loaded.config === null) return { config: null, ruleFiles: [], problems: loaded.problems.map(explainProblem) }
   const { config } = loaded
   for (const warning of config.variables.warnings) io.printError(`  WARNING: ${warning}`)
   if (options.syntaxOnly) return { config, ruleFiles: [], problems: [...staticProblems(config)] }

@@ -1,6 +1,6 @@
 // `check rules`, and the checks of rule files in `check config`. Source: prometheus cmd/promtool.
 import type { ConfigProblem } from '../../../core/schema/problem.ts'
-import { printProblem } from '../../../core/schema/problem.ts'
+import { explainProblem } from '../../../core/schema/problem.ts'
 import { readText } from '../../../config/config-files.ts'
 import { parseRuleFile } from '../../../config/rule-files.ts'
 import type { RuleFilesResult } from '../../../config/rule-files.ts'
@@ -85,7 +85,7 @@ function report(result: RuleFilesResult, lint: RulesLint, io: CheckIo): Outcome 
   for (const warning of result.warnings) io.printError(`  WARNING: ${warning}`)
   if (result.problems.length > 0) {
     io.printError('  FAILED:')
-    for (const problem of result.problems) io.printError(printProblem(problem))
+    for (const problem of result.problems) io.printError(explainProblem(problem))
     return { failed: true, broken: true }
   }
   const duplicates = lint.duplicateRules ? findDuplicates(result.groups) : []
