@@ -5,6 +5,7 @@ import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { Button, LinkButton } from '../design/button.tsx'
+import { Summary } from '../design/disclosure.tsx'
 import { Long } from '../design/labels.tsx'
 import { useLater } from '../navigation/later.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
@@ -16,6 +17,8 @@ import styles from './incident-graph-card.module.css'
 import { rangeAround } from './ranges.ts'
 
 const lengthMsMin = 10_000
+/** A longer expression takes several lines, which say less at first sight than the summary and the graph. */
+const unfoldedLengthMax = 200
 /** A longer expression is cut, so that the graph stays in view. */
 const expressionLengthMax = 1_000
 
@@ -43,6 +46,15 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
   const [range, set] = useTimeRange(own, page === 'alert', page === 'alert' ? '__' : '')
   const resolved = resolveRange(range, now)
   const zoom = (fromMs: number, toMs: number): void => set(rangeBetween(Math.min(fromMs, toMs - lengthMsMin), toMs))
+  const expression = (
+    <code class={styles.expression}>
+      {Highlighted === null || graph.expr.length > expressionLengthMax ? (
+        <Long text={graph.expr} />
+      ) : (
+        <Highlighted text={graph.expr} language="promql" />
+      )}
+    </code>
+  )
   return (
     <section class="box">
       <div class={styles.head}>
@@ -52,13 +64,14 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
         )}
         <TimePicker key={own} range={range} set={set} />
       </div>
-      <code class={styles.expression}>
-        {Highlighted === null || graph.expr.length > expressionLengthMax ? (
-          <Long text={graph.expr} />
-        ) : (
-          <Highlighted text={graph.expr} language="promql" />
-        )}
-      </code>
+      {graph.expr.length <= unfoldedLengthMax ? (
+        expression
+      ) : (
+        <details class={styles.fold}>
+          <Summary>Show the query</Summary>
+          {expression}
+        </details>
+      )}
       <div class={styles.graph}>
         <LoadBoundary>
           {Graph !== null && (

@@ -1,5 +1,5 @@
 // /alert?alertname=…&label=…: one alert as it is now, its latest incident, and its incidents in the last thirty days.
-// The URL contains its labels. With `__at`, a time in ms, it leads to the incident that was active then: a notification
+// The URL contains its labels. With `__at`, a time in ms or as RFC 3339, it leads to the incident that was active then: a notification
 // knows that time, but not the id. `__from` and `__to` are the range of the graph.
 import { Bell, History } from 'lucide'
 import { useEffect } from 'preact/hooks'
@@ -52,8 +52,9 @@ export default function AlertPage() {
   /** The labels without external ones, as incidents and series have them. Null while they load. */
   const stored = useStoredLabels(labels)
 
-  const linksToIncident = /^\d+$/.test(at)
-  const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: Number(at), endMs: Number(at) }) }
+  const atMs = /^\d+$/.test(at) ? Number(at) : Date.parse(at)
+  const linksToIncident = !Number.isNaN(atMs)
+  const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: atMs, endMs: atMs }) }
   const linked = useApi<IncidentList>(linksToIncident && stored !== null ? incidentsApi : '', filter)
   // The selector also matches alerts with further labels, so the incident with the fewest labels is meant
   const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id

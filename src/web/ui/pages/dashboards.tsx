@@ -23,9 +23,13 @@ import styles from './dashboards/dashboard-list.module.css'
 
 const tagsMax = 12
 const isOfJob = ({ uid }: ListedDashboard): boolean => uid.startsWith('job:')
-const healthQuery = combined({ all: 'count by (job) (up)', up: 'sum by (job) (up)' })
+// The `up` of a probed site only says that the blackbox exporter responds
+const healthQuery = combined({
+  all: 'count by (job) (up)',
+  down: 'count by (job) (up == 0 or up and on (job, instance) probe_success == 0)',
+})
 
-type Health = Readonly<{ all: number; up: number }>
+type Health = Readonly<{ all: number; down: number }>
 
 /** The targets of each job, by the uid of its dashboard. */
 function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
@@ -36,8 +40,8 @@ function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
   )
   const byUid = Map.groupBy(answer?.data.result ?? [], ({ metric }) => `job:${metric['job']}`)
   const valueOf = (some: readonly WireSeries[], name: string): number =>
-    Number(some.find(({ metric }) => metric[expressionTag] === name)?.value?.[1])
-  return new Map(Array.from(byUid, ([uid, some]) => [uid, { all: valueOf(some, 'all'), up: valueOf(some, 'up') }]))
+    Number(some.find(({ metric }) => metric[expressionTag] === name)?.value?.[1] ?? 0)
+  return new Map(Array.from(byUid, ([uid, some]) => [uid, { all: valueOf(some, 'all'), down: valueOf(some, 'down') }]))
 }
 
 /** The uids of the dashboards that the user has starred in this browser. */
@@ -180,10 +184,9 @@ function Create() {
   )
 }
 
-const JobHealth = ({ all, up }: Health) => (
-  <State of={up < all ? 'bad' : 'good'}>
-    {countText(up < all ? all - up : up)} of {countText(all)} {all === 1 ? 'target' : 'targets'}{' '}
-    {up < all ? 'down' : 'up'}
+const JobHealth = ({ all, down }: Health) => (
+  <State of={down > 0 ? 'bad' : 'good'}>
+    {countText(down > 0 ? down : all)} of {countText(all)} {all === 1 ? 'target' : 'targets'} {down > 0 ? 'down' : 'up'}
   </State>
 )
 
