@@ -4,7 +4,7 @@ import { setThreadFlags, threadLimits } from '../core/ports/node/heap-flags.js'
 
 const [command = 'serve'] = process.argv.slice(2)
 export const isHelp = command === '--help' || command === '-h' || command === 'help'
-export const isServe = command === 'serve' || (command.startsWith('-') && !isHelp)
+export const isServe = command === 'serve' || command === 'start' || (command.startsWith('-') && !isHelp)
 
 function startThread() {
   setThreadFlags()

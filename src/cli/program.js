@@ -62,36 +62,44 @@ const main = built ? 'main.cjs' : 'main.ts'
 
 const usage = `promhive <command> [flags]
 
-  try           see Promhive on the data of your Prometheus, and compare the two; changes nothing
-  migrate       replace the systemd services of Prometheus and Alertmanager; with --back, return to them
+Monitor your machines:
   init          write the configuration and the first alerts for this machine; with --service, also start a service
+  start         run the server that init has set up in this directory
   add           check a machine or a web site, and monitor it
   remove        stop monitoring it
-  join          make this machine a node of a hive, after \`promhive cluster invite\` on a member
+  list          list what is monitored
+  status        show which targets are down, and which alerts fire
+  check         check the files of the configuration
+
+Replace Prometheus:
+  try           see Promhive on the data of your Prometheus, and compare the two; changes nothing
+  migrate       replace the systemd services of Prometheus and Alertmanager; with --back, return to them
   serve         scrape, store, query and alert (default); its flags are those of Prometheus
   alertmanager  receive alerts, group them and send notifications; its flags are those of Alertmanager
   pushgateway   store metrics that batch jobs push; its flags are those of Pushgateway
   tool          the commands of promtool
   amtool        the commands of amtool
-  cluster       show the state of a hive and move work between its nodes
-  sim           simulate hives in virtual time, with random faults
-  chaos         test hives of real processes on this machine, with faults
-  completion    print a script that completes commands and flags in Bash or Zsh
 
-promhive <command> --help describes a command.
+Run a hive of several machines:
+  join          make this machine a node of a hive, after \`promhive cluster invite\` on a member
+  cluster       show the state of a hive and move work between its nodes
+
+promhive <command> --help describes a command. The others are completion, for shells, and sim and chaos, which test hives.
 `
 
 /** @param {string} name */
 const load = (name) => loadProgram(`${programs}${name}/${main}`)
 
 async function run() {
+  if (command === 'start') return (await load('serve')).start(rest, threads)
   if (isServe) return (await load('serve')).serve(command === 'serve' ? rest : [command, ...rest], threads)
   if (command === 'pushgateway') return (await load('pushgateway')).pushgateway(rest)
   if (command === 'alertmanager') return (await load('alertmanager')).alertmanager(rest)
   if (command === 'try') return (await load('try')).trial(rest)
   if (command === 'tool') return (await load('tool')).tool(rest)
   if (command === 'cluster') return (await load('tool')).cluster(rest)
-  if (command === 'init' || command === 'add' || command === 'remove') return (await load('tool')).setup(command, rest)
+  if (['init', 'add', 'remove', 'list', 'status', 'check'].includes(command))
+    return (await load('tool')).setup(command, rest)
   if (command === 'join') return (await load('tool')).join(rest)
   if (command === 'migrate') return (await load('tool')).migrate(rest)
   if (command === 'completion') return (await load('tool')).completion(rest, load)

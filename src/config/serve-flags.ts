@@ -39,7 +39,9 @@ export const serveFlagTable = [
   ...flagTable({
     'config.file': text('prometheus.yml', 'Configuration file to load.'),
     ...expandEnvFlag,
-    'config.auto-reload': bool('Reload the configuration automatically when its files change.'),
+    'config.auto-reload': bool(
+      'Reload the configuration automatically when its files change, also those of the embedded Alertmanager.',
+    ),
     'config.auto-reload-interval': duration('30s', 'How often --config.auto-reload checks for changes.'),
     'config.fallback-path': text(
       '',

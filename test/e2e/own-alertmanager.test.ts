@@ -81,6 +81,30 @@ it(
   },
 )
 
+it('notices changes of its file and of its templates with --config.auto-reload', { timeout: 120_000 }, async () => {
+  const withTemplates = (receiver: string) => JSON.stringify({ ...JSON.parse(config(receiver)), templates: ['*.tmpl'] })
+  const own = new ServerHome({ config: '', files: { 'am.yml': withTemplates('first'), 'a.tmpl': '' } })
+  const address = `127.0.0.1:${await freePort()}`
+  const watching = await own.start(
+    '--storage.workers=1',
+    '--config.auto-reload',
+    '--config.auto-reload-interval=1s',
+    `--alertmanager.config.file=${join(own.path, 'am.yml')}`,
+    `--alertmanager.web.listen-address=${address}`,
+  )
+  onTestFinished(async () => {
+    await watching.stop('SIGKILL')
+    own.remove()
+  })
+
+  own.write('am.yml', withTemplates('edited'))
+  const isLoaded = async () => (await (await fetch(`http://${address}/api/v2/receivers`)).text()).includes('edited')
+  await until('the file is loaded', isLoaded, 30_000)
+
+  own.write('a.tmpl', '{{ end }}')
+  await until('the template is read', () => watching.log.includes('cannot load the template file'), 30_000)
+})
+
 it.skipIf(!isLong || natsMissing)(
   'does not show the NATS password in its command line',
   { timeout: 60_000 },

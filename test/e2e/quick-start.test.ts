@@ -133,10 +133,7 @@ it.skipIf(missing)(
           await until(`port ${port} is open`, () => isOpen(port), waitMs)
         const printed = await run(commands)
         expect(printed).toMatch(pattern)
-        const start = steps
-          .find((step) => step.commands.startsWith('promhive serve'))
-          .commands.replace(/ \\\n +>.*\n/, '')
-        expect(printed.replace(/^ +/gm, '')).toContain(start.replace(/^ +/gm, ''))
+        expect(printed).toContain('Start the server:\n\n  promhive start\n')
         continue
       }
       const check = async () => {
@@ -150,6 +147,9 @@ it.skipIf(missing)(
 
     expect(readFileSync(join(home.path, 'monitoring/rules.yml'), 'utf8')).toMatch(/== 0\) > 0\.9$/m)
     await expectDashboard(new URL(/http:\S+\/dashboard\?[\w=-]+/.exec(tutorial)[0]))
+
+    expect(await run('promhive amtool explain DiskAlmostFull')).toContain('team')
+    expect(await run('promhive list')).toMatch(/^127\.0\.0\.1:\d+ +node +127\.0\.0\.1:\d+ +prometheus\.yml/m)
 
     await run(stop.commands)
     expect(await run('jobs -r')).toBe('[done]\n')

@@ -1,6 +1,7 @@
 // The index of all commands, and the pages of those that have subcommands.
 import { Help, type Command } from 'commander'
-import { addCommand, removeCommand } from '../../src/cli/add/command.ts'
+import { addCommand, listCommand, removeCommand } from '../../src/cli/add/command.ts'
+import { checkCommand, statusCommand } from '../../src/cli/status/command.ts'
 import { commandLine as amtoolCommands } from '../../src/cli/amtool/main.ts'
 import { commandLine as chaosCommand } from '../../src/cli/chaos/main.ts'
 import { completionCommand } from '../../src/cli/completion/command.ts'
@@ -31,6 +32,9 @@ export function commandPages(): Files {
     init: initCommand(io, ended),
     add: addCommand(io),
     remove: removeCommand(io),
+    list: listCommand(io),
+    status: statusCommand(io),
+    check: checkCommand(io, () => {}),
     join: joinCommand(io),
     sim: simCommand(),
     chaos: chaosCommand(),

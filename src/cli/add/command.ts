@@ -1,4 +1,4 @@
-// The command lines of `promhive add` and `promhive remove`. Exit codes: 0 success, 1 failure.
+// The command lines of `promhive add`, `remove` and `list`. Exit codes: 0 success, 1 failure.
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { wellKnownPorts } from '../init/exporters.ts'
 import { readPorts } from '../init/flag-values.ts'
@@ -6,18 +6,20 @@ import type { ToolIo } from '../tool/tool-io.ts'
 import type { AddFlags } from './add.ts'
 import { isName } from './argument.ts'
 
-const targetCommand = (name: string): Command =>
+const directoryCommand = (name: string): Command =>
   new Command(`promhive ${name}`)
-    .argument(
-      '<target>',
-      'HOST for all exporters of a machine, HOST:PORT for one, or the URL of a web site or of /metrics',
-    )
     .exitOverride()
     .showHelpAfterError('Try --help.')
     .option(
       '--directory <path>',
       'the one that `promhive init` wrote, default the current one if it is such, or else /etc/promhive',
     )
+
+const targetCommand = (name: string): Command =>
+  directoryCommand(name).argument(
+    '<target>',
+    'HOST for all exporters of a machine, HOST:PORT for one, or the URL of a web site or of /metrics',
+  )
 
 export function addCommand(io: ToolIo): Command {
   return targetCommand('add')
@@ -39,6 +41,12 @@ export function removeCommand(io: ToolIo): Command {
       'Stops monitoring what `promhive add` has added. The target may also be given by its name. Stored samples are kept.',
     )
     .action(async (target: string, { directory }: AddFlags) => (await import('./add.ts')).remove(target, directory, io))
+}
+
+export function listCommand(io: ToolIo): Command {
+  return directoryCommand('list')
+    .description('Lists the targets in the files of the configuration. The server need not run.')
+    .action(async ({ directory }: AddFlags) => (await import('./list.ts')).list(directory, io))
 }
 
 function readName(text: string): string {

@@ -18,6 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { appendAll } from '../../core/base/append-all.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
 import { removedSuffix, sharedMarker, targetDirectories } from '../../config/init-layout.ts'
@@ -26,7 +27,7 @@ import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { parseTargetGroups } from '../../ingest/discovery/target-file.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
-import { printProblem } from '../../core/schema/problem.ts'
+import { explainProblem } from '../../core/schema/problem.ts'
 import { addedJobs } from '../init/prometheus-file.ts'
 import { defaultBlackboxAddress, serviceDirectory } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
@@ -41,6 +42,8 @@ export type ListedTarget = Readonly<{
   address: string
   instance: string
   job: string
+  /** The name of the first job that reads it. */
+  scrapeJob: string
   metricsPath: string
   file: string
 }>
@@ -55,7 +58,11 @@ export class TargetFiles {
    * Without a `directory`, uses the working directory if it has a folder for added targets, or else that of the
    * service.
    */
-  constructor(directory: string | undefined, io: ToolIo) {
+  constructor(
+    directory: string | undefined,
+    io: ToolIo,
+    { access }: Readonly<{ access: 'read' | 'write' }> = { access: 'write' },
+  ) {
     const usesWorkingDirectory = existsSync(targetDirectories.machines) || !existsSync(serviceDirectory)
     this.#directory = resolve(directory ?? (usesWorkingDirectory ? '.' : serviceDirectory))
     this.#io = io
@@ -66,14 +73,14 @@ export class TargetFiles {
         `cannot find ${this.configFile}: run \`promhive init\` first, or give --directory`,
       )
     try {
-      accessSync(this.#directory, constants.W_OK)
+      if (access === 'write') accessSync(this.#directory, constants.W_OK)
     } catch {
       throw new PromhiveError('BAD_REQUEST', `cannot write to ${this.#directory}: run this command with sudo`)
     }
 
     const { config, problems } = loadServerConfig(this.configFile, io)
     if (config === null)
-      throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => printProblem(problem)).join('\n'))
+      throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => explainProblem(problem)).join('\n'))
     this.#jobs = config.scrapeJobs
   }
 
@@ -92,14 +99,17 @@ export class TargetFiles {
 
   /** The static targets of the configuration, and those in the files that it reads. */
   list(): ListedTarget[] {
-    const sections = this.#jobs.flatMap(({ discovery }) => discovery)
-    const files = new Set(
-      sections.flatMap((one) => (one.kind === 'file' ? one.files : [])).flatMap((pattern) => this.#io.glob(pattern)),
-    )
-    return [
-      ...sections.flatMap((one) => (one.kind === 'static' ? targetsOf(one.groups, this.configFile) : [])),
-      ...[...files].flatMap((file) => targetsOf(this.#read(file), file)),
-    ]
+    const ofConfig: ListedTarget[] = []
+    const jobsByFile = new Map<string, string>()
+    for (const { discovery, options } of this.#jobs) {
+      for (const section of discovery) {
+        if (section.kind === 'static') appendAll(ofConfig, targetsOf(section.groups, this.configFile, options.jobName))
+        if (section.kind !== 'file') continue
+        for (const file of section.files.flatMap((pattern) => this.#io.glob(pattern)))
+          if (!jobsByFile.has(file)) jobsByFile.set(file, options.jobName)
+      }
+    }
+    return [...ofConfig, ...[...jobsByFile].flatMap(([file, job]) => targetsOf(this.#read(file), file, job))]
   }
 
   #read(file: string): TargetGroup[] {
@@ -180,7 +190,7 @@ export class TargetFiles {
   }
 }
 
-function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[] {
+function targetsOf(groups: readonly TargetGroup[], file: string, scrapeJob: string): ListedTarget[] {
   return groups.flatMap(({ targets, labels }) =>
     targets.map((target) => {
       const address = labelValue(target, '__address__')
@@ -189,6 +199,7 @@ function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[]
         address,
         instance,
         job: labelValue(labels, 'job'),
+        scrapeJob,
         metricsPath: labelValue(labels, '__metrics_path__'),
         file,
       }

@@ -18,6 +18,7 @@ export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Rec
       const serve = treeOfTable(serveFlagTable)
       const commands = {
         serve,
+        start: serve,
         try: treeOfTable([...trialFlagTable, ...serveFlagTable]),
         alertmanager: treeOfTable(alertmanagerFlagTable),
         pushgateway: treeOfTable(pushgatewayFlagTable),

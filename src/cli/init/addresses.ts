@@ -16,8 +16,6 @@ export async function freeAddress(usualPort: number, taken: readonly string[]): 
 
 const allInterfaces = /^(0\.0\.0\.0|\[::\]|):/
 
-export const isLoopback = (address: string): boolean => /^(localhost|127\.[\d.]+|\[::1\]):/.test(address)
-
 /** Where programs on this machine reach a listener. */
 export const reachable = (address: string): string => address.replace(allInterfaces, '127.0.0.1:')
 

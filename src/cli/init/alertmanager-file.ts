@@ -82,7 +82,7 @@ export function alertmanagerFile(destinations: readonly Destination[], heartbeat
   ]
 
   return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
-# After a change, send SIGHUP to the server (systemctl reload promhive). To send a test notification:
+# The server notices changes within 30 seconds. To send a test notification:
 #
 #   promhive amtool receiver test ${receiverName} --config.file=alertmanager.yml
 

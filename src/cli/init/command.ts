@@ -17,7 +17,7 @@ import type { InitFlags } from './init.ts'
 export function initCommand(io: ToolIo, ended: (code: number) => void): Command {
   const program = new Command('promhive init')
     .description(
-      'Writes the configuration and the first alerts for this machine, and starts a service or prints the command to start with. ' +
+      'Writes the configuration and the first alerts for this machine, for `promhive start` or for a service. ' +
         'It looks for exporters on loopback, asks where notifications should go unless a flag says so, and sends a test notification. ' +
         'It never overwrites a file.\n\nExample:\n  sudo promhive init --service --email=ops@example.org',
     )

@@ -1,22 +1,19 @@
 // The contents of the directory that `promhive init` writes.
 import { join } from 'node:path'
-import { shellWord } from '../../core/base/escapes.ts'
 import { targetDirectories } from '../../config/init-layout.ts'
 import { alertmanagerFile } from './alertmanager-file.ts'
 import type { NewFile } from './new-files.ts'
 import { passwordFiles } from './password.ts'
 import { prometheusFile } from './prometheus-file.ts'
-import { localUrl, type Setup } from './setup.ts'
+import { serveFlags, type Setup } from './setup.ts'
+import { startFile, startFileText } from './start-file.ts'
 import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 
 /** Users' scripts rely on these names. So rules.yml becomes rules/machines.yml only in the setup of a service. */
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {
-  const login = setup.password === null ? '' : ' --http.config.file=client.yml'
-  const backtest = setup.isService
-    ? 'sudo promhive tool backtest'
-    : `promhive tool backtest --url=${shellWord(localUrl(setup))}${login}`
+  const backtest = `${setup.isService ? 'sudo ' : ''}promhive tool backtest`
   const files: NewFile[] = [
     { path: 'prometheus.yml', purpose: 'what to scrape, and how long to keep it', text: prometheusFile(setup) },
     {
@@ -30,6 +27,9 @@ export function configurationFiles(directory: string, setup: Setup): NewFile[] {
       purpose: 'alerts for machines',
       text: machineRules(setup, backtest, setup.exporters),
     },
+    ...(setup.isService
+      ? []
+      : [{ path: startFile, purpose: 'the flags of the server', text: startFileText(serveFlags(setup, '.').flat()) }]),
     { path: 'rules/sites.yml', purpose: 'alerts for web sites', text: siteRules(setup) },
     ...(setup.heartbeatUrl === null
       ? []

@@ -11,7 +11,7 @@ import { nodeMail } from '../../core/ports/node/mail.ts'
 import { sendTest } from '../amtool/receiver-test.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { freeAddress, isLoopback, reachable, urlOf } from './addresses.ts'
+import { freeAddress, reachable, urlOf } from './addresses.ts'
 import { alertmanagerFile, receiverName } from './alertmanager-file.ts'
 import { askForDestinations, destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
 import { terminalDialog, type Dialog } from './dialog.ts'
@@ -25,10 +25,11 @@ import {
 } from './exporters.ts'
 import { configurationFiles, mainFiles } from './files.ts'
 import { readExternalUrl, readRetention } from './flag-values.ts'
+import { isLoopback } from './loopback.ts'
 import { printContents, refuseExisting, writeAll } from './new-files.ts'
 import { adminUser, askForPassword, checkedPassword, secretIn } from './password.ts'
 import { blackboxFiles, checkServiceIsPossible, installService, serviceFiles, startService } from './service.ts'
-import { defaultBlackboxAddress, localUrl, serviceDirectory, startCommand, type Setup } from './setup.ts'
+import { defaultBlackboxAddress, localUrl, serviceDirectory, type Setup } from './setup.ts'
 
 export type InitFlags = DestinationFlags &
   Readonly<{
@@ -92,7 +93,7 @@ function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: T
   io.print(`Also ${files.flatMap(({ path }) => (main.includes(path) ? [] : [path])).join(', ')}.`)
   io.print('Start the server:\n')
   if (join(directory, '.') !== '.') io.print(`  cd ${shellWord(directory.replace(/^-/, './-'))}`)
-  for (const line of startCommand(setup)) io.print(`  ${line}`)
+  io.print('  promhive start')
   io.print(`\nThen open ${loginOf(setup)}`)
 }
 

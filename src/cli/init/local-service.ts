@@ -1,15 +1,19 @@
-// Finds the service that `promhive init --service` has set up on this machine, so that tools need neither its URL nor
-// its password. Both follow from the service's current flags, which are in a systemd environment file (`flagsFile`) as
-// ARGS="--flag=value …". This module also reads and writes that syntax.
+// Finds the server that `promhive init` has set up in the current directory, or as the service of this machine, so that
+// tools need neither its URL nor its password. Both follow from its current flags. Those of the service are in a systemd
+// environment file (`flagsFile`) as ARGS="--flag=value …". This module also reads and writes that syntax.
+import { statSync } from 'node:fs'
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
 import { reachable } from './addresses.ts'
 import { decodeEnvironmentFile, type EnvironmentFile } from './environment-file.ts'
 import { flagsFile, serviceDirectory } from './setup.ts'
+import { flagsIn, startFile } from './start-file.ts'
 
 type Files = Pick<ConfigFiles, 'readFile'>
 /** The prefix of a listener's flags. */
 type Part = '' | 'alertmanager.'
 type Listener = Readonly<{ url: string; httpConfigFile: string }>
+/** `words` are its flags, `directory` has its login for tools, and `uid` returns the user that it runs as. */
+type LocalServer = Readonly<{ words: readonly string[]; directory: string; uid: () => string | undefined }>
 
 /** A line to append to the message about a response with this status, or ''. */
 export const loginAdvice = (status: number): string =>
@@ -56,12 +60,41 @@ export const argumentsText = (words: readonly string[]): string =>
   `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"`
 
 /**
- * How to reach the service's server or its Alertmanager; null if the flags do not show that part. `httpConfigFile` is
- * '' unless the service listens, has users, and this user may read the password.
+ * The flags of `promhive start`. Null unless this user has run `promhive init` in the current directory: with a file of
+ * their own, another user could lead a tool and its login to any server.
  */
-export function serviceListener(part: Part, files: Files): Listener | null {
+export function directoryArguments(files: Files): string[] | null {
+  const text = readText(startFile, files, [])
+  if (text === null) return null
+  const owner = statSync(startFile, { throwIfNoEntry: false })?.uid
+  return owner === (process.getuid?.() ?? owner) ? flagsIn(text) : null
+}
+
+function serviceOf(files: Files): LocalServer | null {
+  const words = serviceArguments(files)
+  const uid = (): string | undefined => /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
+  return words && { words, directory: serviceDirectory, uid }
+}
+
+/** The server of the current directory comes before the service. */
+function localServers(files: Files): LocalServer[] {
+  const words = directoryArguments(files)
+  const ofDirectory = words && { words, directory: '.', uid: () => process.getuid?.().toString() }
+  return [ofDirectory, serviceOf(files)].filter((server) => server !== null)
+}
+
+/** How to reach the local server or its Alertmanager; null if there is none. */
+export function localListener(part: Part, files: Files): Listener | null {
+  return localServers(files).flatMap((server) => listenerOf(server, part, files) ?? [])[0] ?? null
+}
+
+/**
+ * Null if the flags do not show that part. `httpConfigFile` is '' unless the server listens, has users, and this user
+ * may read the password.
+ */
+function listenerOf(server: LocalServer, part: Part, files: Files): Listener | null {
   // Splits `--name=value`, so that each value is the word after its flag
-  const words = serviceArguments(files)?.flatMap((word) => word.split(/=(.*)/, 2)) ?? []
+  const words = server.words.flatMap((word) => word.split(/=(.*)/, 2))
   const flag = (name: string): string | undefined => words.find((_, i) => words[i - 1] === `--${part}${name}`)
   if (flag('config.file') === undefined) return null
 
@@ -71,18 +104,18 @@ export function serviceListener(part: Part, files: Files): Listener | null {
   const address = reachable(flag('web.listen-address') ?? (part === '' ? ':9090' : ':9093'))
   const prefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
 
-  const clientFile = `${serviceDirectory}/client.yml`
-  const isReadable = [clientFile, `${serviceDirectory}/promhive.password`].every((path) => readText(path, files, []))
-  const hasLogin = webConfig !== '' && isReadable && serviceOwnsPort(Number(address.split(':').at(-1)), files)
+  const clientFile = `${server.directory}/client.yml`
+  const isReadable = [clientFile, `${server.directory}/promhive.password`].every((path) => readText(path, files, []))
+  const hasLogin = webConfig !== '' && isReadable && ownsPort(server, Number(address.split(':').at(-1)), files)
   return {
     url: [`${scheme}://${address}`, ...prefix.split('/').filter(Boolean)].join('/'),
     httpConfigFile: hasLogin ? clientFile : '',
   }
 }
 
-/** Whether the service's user listens on this port. While the service is stopped, another program may do so. */
-function serviceOwnsPort(port: number, files: Files): boolean {
-  const uid = /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
+/** Whether the server's user listens on this port. While the server is stopped, another program may do so. */
+function ownsPort(server: LocalServer, port: number, files: Files): boolean {
+  const uid = server.uid()
   const sockets = ['tcp', 'tcp6'].flatMap((name) => (readText(`/proc/net/${name}`, files, []) ?? '').split('\n'))
 
   const listening = '0A'
@@ -96,15 +129,21 @@ function serviceOwnsPort(port: number, files: Files): boolean {
 }
 
 /** The default of `--url`. */
-export const defaultUrl = (files: Files): string => serviceListener('', files)?.url ?? 'http://localhost:9090'
+export const defaultUrl = (files: Files): string => localListener('', files)?.url ?? 'http://localhost:9090'
 
-/** Adds the service's login to a URL that leads to the service. No other server gets it. */
+/** Adds the login of a local server to a URL that leads to that server. No other server gets it. */
 export function withServiceLogin(url: string, files: Files): Listener {
   // `localhost` may also mean ::1, where another program can have the same port
   const ipv4Url = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
-  for (const part of ['', 'alertmanager.'] as const) {
-    const listener = serviceListener(part, files)
-    const matchingUrl = listener && [url, ipv4Url].find((one) => `${one}/`.startsWith(`${listener.url}/`))
+  const listeners = localServers(files).flatMap((server) =>
+    (['', 'alertmanager.'] as const).flatMap((part) => listenerOf(server, part, files) ?? []),
+  )
+  // The service may have taken over the port of the directory's server
+  const { withLogin = [], withoutLogin = [] } = Object.groupBy(listeners, ({ httpConfigFile }) =>
+    httpConfigFile === '' ? 'withoutLogin' : 'withLogin',
+  )
+  for (const listener of [...withLogin, ...withoutLogin]) {
+    const matchingUrl = [url, ipv4Url].find((one) => `${one}/`.startsWith(`${listener.url}/`))
     // With TLS, the certificate identifies the server, and must be checked against the given name
     if (matchingUrl) return { ...listener, url: url.startsWith('https:') ? url : matchingUrl }
   }

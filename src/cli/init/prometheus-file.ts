@@ -3,7 +3,7 @@ import { targetDirectories } from '../../config/init-layout.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { prefixOf, reachable } from './addresses.ts'
 import { ownCredentials } from './password.ts'
-import { startCommand, type Setup } from './setup.ts'
+import type { Setup } from './setup.ts'
 
 export const sitesJob = 'sites'
 
@@ -59,8 +59,8 @@ function localJobs({ exporters, machineName, address, alertmanagerAddress, exter
 
 export function prometheusFile(setup: Setup): string {
   const { isService, intervalMs, retentionMs } = setup
-  const start = isService ? '' : ` Start the server in this directory:\n#\n#   ${startCommand(setup).join('\n#   ')}\n#`
-  const check = isService ? 'sudo promhive tool check service' : 'promhive tool check config prometheus.yml'
+  const start = isService ? '' : ' To run the server in this directory: promhive start'
+  const check = isService ? 'sudo promhive tool check service' : 'promhive check'
   const storage =
     retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
 

@@ -1,10 +1,10 @@
 // The choices of `promhive init`, and the command line of the server that follows from them.
 import { join } from 'node:path'
-import { shellWord } from '../../core/base/escapes.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
-import { isLoopback, prefixOf, reachable, urlOf } from './addresses.ts'
+import { prefixOf, reachable, urlOf } from './addresses.ts'
 import type { Destination } from './destinations.ts'
 import type { Exporter } from './exporters.ts'
+import { isLoopback } from './loopback.ts'
 
 export { serviceDirectory }
 export const flagsFile = `${serviceDirectory}/promhive.env`
@@ -43,7 +43,7 @@ export function serveFlags(
 ): string[][] {
   const at = (name: string): string => join(directory, name)
 
-  // Without a password, the server's pages may create silences only on loopback. If they may not, the links in
+  // Without a password, the server's pages may change anything only on loopback. If they may not, the links in
   // notifications lead to the Alertmanager's own address instead
   const allowsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
   const alertmanagerUrl = allowsSilences ? externalUrl : urlOf(alertmanagerAddress) + prefixOf(externalUrl)
@@ -67,15 +67,10 @@ export function serveFlags(
     ...(isService && password !== null
       ? [['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing']]
       : []),
+    ...(!isService && allowsSilences ? [['--web.enable-dashboard-editing']] : []),
   ]
 }
 
 /** Where programs on this machine reach the server. */
 export const localUrl = ({ address, externalUrl }: Setup): string =>
   `http://${reachable(address)}${prefixOf(externalUrl)}`
-
-/** The lines of the command that starts the server in the directory of its files. */
-export function startCommand(setup: Setup): string[] {
-  const lines = serveFlags(setup, '.').map((flags) => flags.map(shellWord).join(' '))
-  return `promhive serve ${lines.join(' \\\n  ')}`.split('\n')
-}

@@ -170,6 +170,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The certificate of {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else if lt $value 2.0 }}expires within two days{{ else }}expires in {{ $value }} days{{ end }}'
+          ${checkAnnotation}: 'false' # no warning if no site uses HTTPS
           runbook_url: ${runbook('runbook-targets#a-certificate-expires')}
 
       - alert: SitesNotProbed

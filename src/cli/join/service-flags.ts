@@ -5,7 +5,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { serviceSecretFile } from '../../config/init-layout.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { isWildcard, printAddress, splitHostPort } from '../../core/model/net/address.ts'
-import { isLoopback } from '../init/addresses.ts'
+import { isLoopback } from '../init/loopback.ts'
 import { argumentsText } from '../init/local-service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
 

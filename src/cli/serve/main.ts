@@ -36,6 +36,7 @@ import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
+import { startOf } from './start.ts'
 import { tuneHeap } from './heap.ts'
 import { listenForReloads, type ReloadResult } from '../../server/reload-socket.ts'
 
@@ -54,6 +55,14 @@ const needlessFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
   'delayed-compaction', 'fast-startup', 'memory-snapshot-on-shutdown', 'use-uncached-io', 'old-ui',
   'metadata-wal-records', // version 2 of remote write always has metadata
 ]) // prettier-ignore
+
+/** `promhive start`. */
+export async function start(given: readonly string[], threads: readonly Worker[] = []): Promise<number> {
+  const found = startOf(given, process.cwd())
+  if (found.kind === 'serve') return serve(found.argv, threads)
+  console[found.kind === 'help' ? 'log' : 'error'](found.text)
+  return found.kind === 'help' ? 0 : 2
+}
 
 /** @param threads threads for the storage workers, which program.js has started. */
 export async function serve(argv: readonly string[], threads: readonly Worker[] = []): Promise<number> {
@@ -129,12 +138,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     }
     if (settings.flags['alertmanager.config.file'] !== '') {
       const { embeddedAlertmanager } = await import('../../server/alertmanager/embedded.ts')
-      alertmanager = embeddedAlertmanager(
-        settings.flags,
-        settings.dataDirectory,
-        access,
-        logger.child({ component: 'alertmanager' }),
-      )
+      alertmanager = embeddedAlertmanager(settings, access, logger.child({ component: 'alertmanager' }))
     }
   } catch (thrown) {
     for (const line of messageOf(thrown).split('\n')) logger.error({}, line)

@@ -18,9 +18,13 @@ export function cluster(argv: readonly string[]): Promise<number> {
   return run(clusterCommands, argv)
 }
 
-/** Runs a command line of `promhive init`, `promhive add` or `promhive remove`. */
-export async function setup(name: 'init' | 'add' | 'remove', argv: readonly string[]): Promise<number> {
+/** Runs a command line of `promhive init`, or of a command for the server that it has set up. */
+export async function setup(
+  name: 'init' | 'add' | 'remove' | 'list' | 'status' | 'check',
+  argv: readonly string[],
+): Promise<number> {
   if (name === 'init') return run((await import('../init/command.ts')).initCommand, argv)
+  if (name === 'status' || name === 'check') return run((await import('../status/command.ts'))[`${name}Command`], argv)
   return run((await import('../add/command.ts'))[`${name}Command`], argv)
 }
 
@@ -43,7 +47,8 @@ export async function completion(
     import('../completion/command.ts'),
     import('../init/command.ts'),
   ])
-  const { addCommand, removeCommand } = await import('../add/command.ts')
+  const { addCommand, listCommand, removeCommand } = await import('../add/command.ts')
+  const { checkCommand, statusCommand } = await import('../status/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   return run(
     (io, ended) =>
@@ -51,6 +56,9 @@ export async function completion(
         init: initCommand(io, ended),
         add: addCommand(io),
         remove: removeCommand(io),
+        list: listCommand(io),
+        status: statusCommand(io),
+        check: checkCommand(io, ended),
         join: joinCommand(io),
         migrate: migrateCommand(),
         tool: toolCommands(io, ended),

@@ -57,7 +57,7 @@ export type RunningTrial = Readonly<{ trial: Trial; url: string; stop: () => Pro
 
 export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   const { settings, scrapes, directory, prometheus, skippedJobs, clock } = setup
-  const { flags, dataDirectory } = settings
+  const { flags } = settings
   const logger = nodeLogger({ level: settings.logLevel, format: flags['log.format'] as LogFormat })
 
   // Each load of the configuration removes its outputs, such as remote write, and remembers them for the report
@@ -82,9 +82,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     standIn: notifications.standIn,
   }
   const alertmanager =
-    flags['alertmanager.config.file'] === ''
-      ? null
-      : embeddedAlertmanager(flags, dataDirectory, access, logger, ofAlertmanager)
+    flags['alertmanager.config.file'] === '' ? null : embeddedAlertmanager(settings, access, logger, ofAlertmanager)
 
   // Notes the targets that respond without a known Content-Type, which only Prometheus 2 accepts
   const contentTypes = new ContentTypes()

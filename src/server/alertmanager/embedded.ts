@@ -8,12 +8,11 @@ import type { Handler } from '../../web/api/edge/routes.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { embeddedAlertmanagerFlagTable } from '../../config/alertmanager/embedded-flags.ts'
-import type { ServeFlags } from '../../config/serve-flags.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../core/ports/node/memory-limit.ts'
 import type { AccessFile } from '../../web/login/access-file.ts'
-import { budgetOf } from '../prometheus/settings.ts'
+import { budgetOf, type Settings } from '../prometheus/settings.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
 import { AlertmanagerServer, type Host } from './server.ts'
@@ -36,8 +35,7 @@ export type EmbeddedAlertmanager = Readonly<{
 
 /** Reads the configuration. @throws PromhiveError CONFIG_INVALID */
 export function embeddedAlertmanager(
-  flags: ServeFlags,
-  dataDirectory: string,
+  { flags, features, dataDirectory }: Pick<Settings, 'flags' | 'features' | 'dataDirectory'>,
   access: AccessFile | null,
   logger: Logger,
   trial?: AlertmanagerTrial,
@@ -57,6 +55,8 @@ export function embeddedAlertmanager(
     return texts.map((text) => `--${ownName}=${text}`)
   })
   if (flags['config.expand-env']) args.push('--config.expand-env')
+  if (flags['config.auto-reload'] || features.has('auto-reload-config'))
+    args.push('--config.auto-reload', `--config.auto-reload-interval=${flags['config.auto-reload-interval']}ms`)
   args.push(`--config.fallback-path=${flags['config.fallback-path']}`)
 
   const parsed = parseAlertmanagerFlags(args, { name: 'alertmanager', version: '' })

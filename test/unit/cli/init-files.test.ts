@@ -137,7 +137,8 @@ it.each([
 it.each([
   { name: 'on for a service with a password', isService: true, password: 'secret', count: 3 },
   { name: 'off without a password', isService: true, password: null, count: 0 },
-  { name: 'off without a service', isService: false, password: 'secret', count: 0 },
+  { name: 'limited to dashboards without a service', isService: false, password: 'secret', count: 1 },
+  { name: 'off without a service and a password', isService: false, password: null, count: 0 },
 ])('backups and editing are $name', ({ isService, password, count }) => {
   const flags = serveFlags(
     { isService, password, address: ':1', externalUrl: 'http://a', alertmanagerAddress: ':2' },

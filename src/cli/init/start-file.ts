@@ -1,0 +1,32 @@
+// The file in which `promhive init` leaves the flags for `promhive start` and for the tools. Each line is one flag as
+// it is, so that no value needs quotes.
+
+/** Not the name of the service's file, so that root cannot start a second server on the service's data by accident. */
+export const startFile = 'promhive.flags'
+
+export function startFileText(flags: readonly string[]): string {
+  return `# The flags of "promhive start", one on each line, without quotes. They apply at the next start.
+# "promhive serve --help" lists all flags.
+
+${flags.join('\n')}
+
+# To allow backups, and the deletion of samples:
+# --web.enable-admin-api
+`
+}
+
+export function flagsIn(text: string): string[] {
+  return text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'))
+}
+
+/** The name in `--name`, `--no-name` or `--name=value`; null for any other word. */
+export const flagName = (word: string): string | null => /^--(?:no-)?([^=]+)/.exec(word)?.[1] ?? null
+
+/** The flags of the file, except those that the command line has too, followed by the command line. */
+export function withOverrides(ofFile: readonly string[], given: readonly string[]): string[] {
+  const replaced = new Set(given.flatMap((word) => flagName(word) ?? []))
+  return [...ofFile.filter((word) => !replaced.has(flagName(word) ?? '')), ...given]
+}

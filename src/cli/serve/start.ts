@@ -1,0 +1,67 @@
+// `promhive start`: `promhive serve` with the flags that `promhive init` has written to the current directory.
+//
+// `serve` itself never reads them, because it must behave like Prometheus whatever files are around it.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { unlessAbsent } from '../../core/base/file-errors.ts'
+import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
+import { isLoopback } from '../init/loopback.ts'
+import { flagName, flagsIn, startFile, withOverrides } from '../init/start-file.ts'
+
+/** The flags that let a visitor change something. */
+const writingFlags = [
+  'web.enable-silences',
+  'web.enable-dashboard-editing',
+  'web.enable-admin-api',
+  'web.enable-config-api',
+  'web.enable-lifecycle',
+] as const
+
+const help = `usage: promhive start [<flags>]
+
+Runs the server that \`promhive init\` has set up in the current directory, with the flags in ${startFile}.
+A flag on the command line replaces the one of the same name. \`promhive serve --help\` lists all flags.`
+
+export type Start =
+  Readonly<{ kind: 'serve'; argv: readonly string[] }> | Readonly<{ kind: 'help' | 'problem'; text: string }>
+
+/** @param given the command line after `start`. */
+export function startOf(given: readonly string[], directory: string): Start {
+  if (given.includes('--help') || given.includes('-h')) return { kind: 'help', text: help }
+
+  const text = readIfPresent(join(directory, startFile))
+  if (text === null) {
+    const advice = 'run `promhive init` in an empty directory, or start the server with `promhive serve`'
+    return { kind: 'problem', text: `cannot find ${startFile} in ${directory}: ${advice}` }
+  }
+
+  const argv = withOverrides(flagsIn(text), given)
+  const parsed = parseServeFlags(argv, { program: 'promhive start', version: '' })
+  // `serve` reports what is wrong with them
+  if (parsed.kind !== 'flags') return { kind: 'serve', argv }
+
+  // `init` has chosen these flags for an address that only this machine reaches. The address may have changed since
+  const ofFile = writingFlags.filter((name) => parsed.flags[name] && !given.some((word) => flagName(word) === name))
+  if (ofFile.length === 0 || isPrivate(parsed.flags) || needsLogin(parsed.flags)) return { kind: 'serve', argv }
+
+  const flags = ofFile.map((name) => `--${name}`).join(' ')
+  return {
+    kind: 'problem',
+    text:
+      `Other machines could reach this server without a password, and ${startFile} lets visitors change it: ${flags}\n` +
+      'Remove these flags from the file, or add users with --web.config.file. To allow it, repeat them on the command line.',
+  }
+}
+
+const readIfPresent = (path: string): string | null => unlessAbsent(() => readFileSync(path, 'utf8'))
+
+/** An external URL on another host means that a proxy passes on requests. */
+function isPrivate(flags: ServeFlags): boolean {
+  const externalHost = URL.parse(flags['web.external-url'])?.hostname ?? 'localhost'
+  return [...flags['web.listen-address'], `${externalHost}:`].every(isLoopback)
+}
+
+function needsLogin(flags: ServeFlags): boolean {
+  const webConfig = flags['web.config.file'] === '' ? null : readIfPresent(flags['web.config.file'])
+  return flags['web.access.file'] !== '' || /^basic_auth_users:/m.test(webConfig ?? '')
+}

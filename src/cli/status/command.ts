@@ -1,0 +1,26 @@
+// The command lines of `promhive status` and `promhive check`. Both concern the server that `promhive init` has set up
+// in the current directory, or else the service.
+import { Command } from 'commander'
+import { defaultUrl, directoryArguments } from '../init/local-service.ts'
+import type { ToolIo } from '../tool/tool-io.ts'
+import type { StatusFlags } from './status.ts'
+
+export function statusCommand(io: ToolIo): Command {
+  return new Command('promhive status')
+    .description('Shows which targets of a running server are down, which alerts fire, and what else is wrong.')
+    .exitOverride()
+    .showHelpAfterError('Try --help.')
+    .option('--url <url>', 'the server', defaultUrl(io))
+    .option('--http.config.file <file>', 'file with the login', '')
+    .action(async (flags: StatusFlags) => (await import('./status.ts')).printStatus(flags, io))
+}
+
+export function checkCommand(io: ToolIo, ended: (code: number) => void): Command {
+  return new Command('promhive check')
+    .description('Checks the flags and all files of the server in this directory, or else those of the service.')
+    .exitOverride()
+    .showHelpAfterError('Try --help.')
+    .action(async () =>
+      ended((await import('../tool/check/service.ts')).checkService(directoryArguments(io) ?? [], io)),
+    )
+}

@@ -1,0 +1,67 @@
+// `promhive status`: what the overview of the web application says, in a few lines. It fails only if the server does
+// not respond.
+import { incidentsPath, type IncidentList, type ListedIncident } from '../../../protocols/http/incidents.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { redactUrl } from '../../core/model/net/url.ts'
+import { ApiClient } from '../tool/api-client.ts'
+import { oneLine } from '../tool/terminal-text.ts'
+import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
+
+export type StatusFlags = Readonly<{ url: string; 'http.config.file': string }>
+
+type Target = Readonly<{ labels: Readonly<Record<string, string>>; health: string; lastError: string }>
+type Notice = Readonly<{ text: string; active: boolean }>
+
+const shownMax = 10
+const timeoutMs = 20_000
+
+export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void> {
+  const client = new ApiClient(
+    { url: flags.url, httpConfigFile: flags['http.config.file'], headers: {} },
+    toolPorts.http,
+    io,
+  )
+  const get = async <T>(path: string, parameters: Readonly<Record<string, string>> = {}): Promise<T> => {
+    const { data, warnings } = await client.request('GET', path, Object.entries(parameters), timeoutMs)
+    for (const warning of warnings) io.printError(`Warning: ${oneLine(warning)}`)
+    return data as T
+  }
+  const printSection = (title: string, lines: readonly string[], total = lines.length): void => {
+    io.print(title)
+    for (const line of lines.slice(0, shownMax)) io.print(`  ${oneLine(line)}`)
+    if (total > shownMax) io.print(`  and ${total - shownMax} more`)
+  }
+
+  const url = redactUrl(flags.url)
+  try {
+    const { activeTargets } = await get<{ activeTargets: readonly Target[] }>('/api/v1/targets', { state: 'active' })
+    const firing = await get<IncidentList>(incidentsPath, { state: 'firing', limit: String(shownMax) })
+    const undelivered = await get<IncidentList>(incidentsPath, { state: 'firing', undelivered: 'true', limit: '1' })
+    const notices = (await get<readonly Notice[] | null>('/api/v1/notifications')) ?? []
+
+    printSection(
+      `The server at ${url} is running.`,
+      notices.flatMap(({ text, active }) => (active ? text : [])),
+    )
+
+    const up = activeTargets.filter(({ health }) => health === 'up')
+    const down = activeTargets.filter(({ health }) => health === 'down')
+    printSection(`Targets: ${up.length} of ${activeTargets.length} up`, down.map(targetLine))
+
+    const failures = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
+    printSection(`Alerts: ${firing.total} firing${failures}`, firing.incidents.map(incidentLine), firing.total)
+  } catch (thrown) {
+    throw new PromhiveError('UNAVAILABLE', `cannot get the status of ${url}: ${messageOf(thrown)}`, {}, thrown)
+  } finally {
+    await client.close()
+  }
+}
+
+function targetLine({ labels: { instance = '', job = '' }, lastError }: Target): string {
+  return `${instance} (${job}) is down: ${lastError.replace(/^Get "[^"]*": /, '')}`
+}
+
+function incidentLine({ labels, annotations, failedReceivers }: ListedIncident): string {
+  const failure = failedReceivers === undefined ? '' : ` (not delivered to ${failedReceivers.join(', ')})`
+  return `${labels['alertname'] ?? ''} ${annotations['summary'] ?? labels['instance'] ?? ''}${failure}`
+}

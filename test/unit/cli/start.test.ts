@@ -1,0 +1,51 @@
+// Which flags `promhive start` passes to the server, and when it refuses to.
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { serveFlags } from '../../../src/cli/init/setup.ts'
+import { startFile, startFileText } from '../../../src/cli/init/start-file.ts'
+import { startOf } from '../../../src/cli/serve/start.ts'
+import { temporaryDirectory } from '../../support/processes.ts'
+
+const addresses = { address: '127.0.0.1:9090', alertmanagerAddress: '127.0.0.1:9093' }
+
+function initialized(password: string | null = null) {
+  const { path, remove } = temporaryDirectory()
+  onTestFinished(remove)
+  const setup = { ...addresses, isService: false, externalUrl: 'http://127.0.0.1:9090', password }
+  const flags = serveFlags(setup as never, path).flat()
+  writeFileSync(join(path, startFile), startFileText(flags))
+  return { path, flags }
+}
+
+it('uses the flags of init, with editable dashboards and without the admin API', () => {
+  const { path, flags } = initialized()
+  expect(startOf([], path)).toEqual({ kind: 'serve', argv: flags })
+  expect(flags).toContain('--web.enable-dashboard-editing')
+  expect(flags).not.toContain('--web.enable-admin-api')
+})
+
+it.each([
+  [['--web.listen-address', '127.0.0.1:1', '--no-config.auto-reload'], 'serve'],
+  [['--web.listen-address=:9090'], 'problem'],
+  [['--web.external-url=https://monitor.example.org'], 'problem'],
+  [['--web.listen-address=:9090', '--web.enable-silences'], 'problem'],
+  [['--web.listen-address=:9090', '--web.enable-silences', '--no-web.enable-dashboard-editing'], 'serve'],
+])('with %j: %s', (given, kind) => {
+  const start = startOf(given, initialized().path)
+  expect(start.kind).toBe(kind)
+  if (start.kind === 'serve') expect(start.argv.join(' ').match(/--web\.listen-address/g)).toHaveLength(1)
+})
+
+it('listens on all addresses only if the web configuration has users', () => {
+  const { path } = initialized('secret')
+  writeFileSync(join(path, 'web.yml'), 'tls_server_config: {}')
+  expect(startOf(['--web.listen-address=:9090'], path).kind).toBe('problem')
+  writeFileSync(join(path, 'web.yml'), 'basic_auth_users:\n  admin: hash')
+  expect(startOf(['--web.listen-address=:9090'], path).kind).toBe('serve')
+})
+
+it('says what to do in another directory', () => {
+  const path = join(initialized().path, 'other')
+  expect(startOf([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('run `promhive init`') })
+})
