@@ -10,6 +10,7 @@ import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 export type StatusFlags = Readonly<{ url: string; 'http.config.file': string }>
 
 type Target = Readonly<{ labels: Readonly<Record<string, string>>; health: string; lastError: string }>
+type Probe = Readonly<{ metric: Target['labels']; value: readonly [number, string] }>
 type Notice = Readonly<{ text: string; active: boolean }>
 
 const shownMax = 10
@@ -35,6 +36,7 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
   const url = redactUrl(flags.url)
   try {
     const { activeTargets } = await get<{ activeTargets: readonly Target[] }>('/api/v1/targets', { state: 'active' })
+    const { result: probes } = await get<{ result: readonly Probe[] }>('/api/v1/query', { query: 'probe_success' })
     const firing = await get<IncidentList>(incidentsPath, { state: 'firing', limit: String(shownMax) })
     const undelivered = await get<IncidentList>(incidentsPath, { state: 'firing', undelivered: 'true', limit: '1' })
     const notices = (await get<readonly Notice[] | null>('/api/v1/notifications')) ?? []
@@ -47,6 +49,12 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const up = activeTargets.filter(({ health }) => health === 'up')
     const down = activeTargets.filter(({ health }) => health === 'down')
     printSection(`Targets: ${up.length} of ${activeTargets.length} up`, down.map(targetLine))
+
+    // The target of a site is up as long as the blackbox exporter is
+    const failed = probes
+      .filter(({ value }) => value[1] === '0')
+      .map(({ metric }) => `${metric['instance'] ?? ''} is down`)
+    if (probes.length > 0) printSection(`Sites: ${probes.length - failed.length} of ${probes.length} up`, failed)
 
     const failures = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
     printSection(`Alerts: ${firing.total} firing${failures}`, firing.incidents.map(incidentLine), firing.total)
