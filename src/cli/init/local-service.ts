@@ -1,6 +1,6 @@
 // Finds the server that `promhive init` has set up in the current directory, or as the service of this machine, so that
-// tools need neither its URL nor its password. Both follow from its current flags. Those of the service are in a systemd
-// environment file (`flagsFile`) as ARGS="--flag=value …". This module also reads and writes that syntax.
+// tools need neither its URL nor its password. Both follow from its current flags. Those of the service are in a
+// systemd environment file (`flagsFile`) as ARGS="--flag=value …". This module also reads and writes that syntax.
 import { statSync } from 'node:fs'
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
 import { reachable } from './addresses.ts'
