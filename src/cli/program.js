@@ -84,7 +84,7 @@ Run a hive of several machines:
   join          make this machine a node of a hive, after \`promhive cluster invite\` on a member
   cluster       show the state of a hive and move work between its nodes
 
-promhive <command> --help describes a command. The others are completion, for shells, and sim and chaos, which test hives.
+promhive <command> --help describes a command. Others are completion, for shells, and sim and chaos, for tests.
 `
 
 /** @param {string} name */

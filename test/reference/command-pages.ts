@@ -8,6 +8,7 @@ import { completionCommand } from '../../src/cli/completion/command.ts'
 import { initCommand } from '../../src/cli/init/command.ts'
 import { joinCommand } from '../../src/cli/join/commands.ts'
 import { migrateCommand } from '../../src/cli/migrate/command.ts'
+import { startDescription } from '../../src/cli/serve/start.ts'
 import { commandLine as simCommand } from '../../src/cli/sim/main.ts'
 import { clusterCommands } from '../../src/cli/tool/cluster.ts'
 import { toolCommands } from '../../src/cli/tool/commands.ts'
@@ -65,7 +66,11 @@ function indexPage(single: readonly Entry[], families: readonly Entry[]): Files 
   return page('commands', 'Commands', [
     '`promhive COMMAND --help` prints the same descriptions. Without a command, `promhive` runs `serve`.',
     table(overview),
+    '[`completion`](#completion) is for shells, and [`sim`](#sim) and [`chaos`](#chaos) test hives.',
     ...families.flatMap((family) => [`## ${family.path}`, subcommandTable(family)]),
+    '## start',
+    codeBlock('sh', 'promhive start [options]'),
+    paragraph(fromPlainText(startDescription)),
     '## try',
     codeBlock('sh', 'promhive try [options] <prometheus-url>'),
     paragraph(fromPlainText(trialHelp.about)),

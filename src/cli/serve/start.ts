@@ -17,9 +17,7 @@ const writingFlags = [
   'web.enable-lifecycle',
 ] as const
 
-const help = `usage: promhive start [<flags>]
-
-Runs the server that \`promhive init\` has set up in the current directory, with the flags in ${startFile}.
+export const startDescription = `Runs the server that \`promhive init\` has set up in the current directory, with the flags in ${startFile}.
 A flag on the command line replaces the one of the same name. \`promhive serve --help\` lists all flags.`
 
 export type Start =
@@ -27,7 +25,8 @@ export type Start =
 
 /** @param given the command line after `start`. */
 export function startOf(given: readonly string[], directory: string): Start {
-  if (given.includes('--help') || given.includes('-h')) return { kind: 'help', text: help }
+  if (given.includes('--help') || given.includes('-h'))
+    return { kind: 'help', text: `usage: promhive start [<flags>]\n\n${startDescription}` }
 
   const text = readIfPresent(join(directory, startFile))
   if (text === null) {
