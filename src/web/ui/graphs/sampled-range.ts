@@ -23,7 +23,7 @@ export function useSampledRange(range: TimeRange, set: (range: TimeRange) => voi
 }
 
 /** As parameters of `query_range`. */
-export const timesOfQuery = ({ startMs, endMs, stepMs }: SampledRange) => ({
+export const timesOfQuery = ({ startMs, endMs, stepMs }: Omit<SampledRange, 'zoom'>) => ({
   start: String(startMs / 1000),
   end: String(endMs / 1000),
   step: String(stepMs / 1000),

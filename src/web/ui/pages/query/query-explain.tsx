@@ -7,18 +7,21 @@ import { State } from '../../design/state.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
 import type { WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 import { describePart } from './query-descriptions.ts'
-import { WhereItRuns } from './query-plan.tsx'
+import { StepReuse, WhereItRuns, type GraphRange } from './query-plan.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import styles from './query-tree.module.css'
 
-export function Explain({ exprs, timeMs }: { exprs: readonly string[]; timeMs: number | null }) {
-  return exprs
-    .filter((expr) => expr.trim() !== '')
-    .map((expr) => <OneExpression key={expr} expr={expr} timeMs={timeMs} />)
+/** With a `range`, it also explains how a graph of that range is refreshed. */
+export type ExplainProps = Readonly<{ exprs: readonly string[]; timeMs: number | null; range?: GraphRange }>
+
+export function Explain({ exprs, ...times }: ExplainProps) {
+  return exprs.filter((expr) => expr.trim() !== '').map((expr) => <OneExpression key={expr} expr={expr} {...times} />)
 }
 
-function OneExpression({ expr, timeMs }: { expr: string; timeMs: number | null }) {
+function OneExpression({ expr, timeMs, range }: { expr: string } & Omit<ExplainProps, 'exprs'>) {
   const { answer } = useApi<QueryParts>('api/promhive/query_parts', { query: expr })
+  const type = answer?.data.whole.type
+  const isDrawable = type === 'vector' || type === 'scalar'
   return (
     <>
       {answer !== null && (
@@ -27,6 +30,11 @@ function OneExpression({ expr, timeMs }: { expr: string; timeMs: number | null }
         </ul>
       )}
       {answer !== null && <WhereItRuns expr={expr} timeMs={timeMs} />}
+      {isDrawable && range !== undefined && (
+        <LoadBoundary>
+          <StepReuse expr={expr} range={range} />
+        </LoadBoundary>
+      )}
     </>
   )
 }

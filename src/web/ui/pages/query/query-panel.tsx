@@ -24,6 +24,7 @@ import { InstantPicker } from '../../time/instant-picker.tsx'
 import { TimePicker } from '../../time/time-picker.tsx'
 import { Actions } from './query-actions.tsx'
 import { useQueries, type Asked } from './query-answers.ts'
+import type { ExplainProps } from './query-explain.tsx'
 import { GraphOptions, isStackedIn, lowestOf } from './query-options.tsx'
 import { defaultRange, queriedTimes, rangeValues, readRange, type PanelValues } from './query-range.ts'
 import { Start } from './query-start.tsx'
@@ -82,6 +83,11 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     [range.from, range.to, tab, exprs.join(), runs, useClockOffset()],
   )
   const stepMs = stepOf(readResolution(read), rangeMs)
+  // The range as a dashboard asks for it: aligned to the step
+  const dashboardRange = useMemo(() => {
+    const lastMs = Math.floor((endMs ?? nowMs()) / stepMs) * stepMs
+    return { startMs: lastMs - Math.floor(rangeMs / stepMs) * stepMs, endMs: lastMs, stepMs }
+  }, [rangeMs, endMs, stepMs, runs])
 
   const asked: Asked = {
     exprs,
@@ -174,7 +180,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       ))}
       {queries.isPrevious && <Previous what="results" />}
       {tab === 'explain' ? (
-        <Explained exprs={exprs} timeMs={asked.endMs} />
+        <Explained exprs={exprs} timeMs={asked.endMs} range={dashboardRange} />
       ) : (
         <Results
           isRange={asked.isRange}
@@ -259,7 +265,7 @@ function Variables(props: ComponentProps<typeof DashboardVariables>) {
   return Notice === null ? null : <Notice {...props} />
 }
 
-function Explained(props: { exprs: readonly string[]; timeMs: number | null }) {
+function Explained(props: ExplainProps) {
   const Explain = useLater(async () => (await import('./query-explain.tsx')).Explain)
   return (
     Explain !== null && (

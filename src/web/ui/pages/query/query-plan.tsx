@@ -1,6 +1,8 @@
-// Where the operations of a query have run, and how much has moved between the shards and the coordinator.
+// Where the operations of a query have run, how much has moved between the shards and the coordinator, and whether a
+// refresh reuses its steps.
 import type { PlanNode, QueryPlan, Transfer } from '../../../../../protocols/http/query-plan.ts'
 import { useApi } from '../../server/load.ts'
+import { timesOfQuery, type SampledRange } from '../../graphs/sampled-range.ts'
 import { State } from '../../design/state.tsx'
 import { countText } from '../../text.ts'
 import styles from './query-tree.module.css'
@@ -57,6 +59,24 @@ function NarrowedSelectors({ root }: { root: PlanNode }) {
 }
 
 const nodesOf = (node: PlanNode): PlanNode[] => [node, ...node.inputs.flatMap(nodesOf)]
+
+export type GraphRange = Pick<SampledRange, 'startMs' | 'endMs' | 'stepMs'>
+
+/** Shows nothing if the server does not reuse steps. */
+export function StepReuse({ expr, range }: { expr: string; range: GraphRange }) {
+  const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...timesOfQuery(range) })
+  const reuse = answer?.data.reuse
+  if (reuse === undefined) return null
+  const { steps, reusableSteps, reason } = reuse
+  return (
+    <p class="hint small">
+      {reason === undefined
+        ? 'On a dashboard, a refresh evaluates only the steps that are new or have changed.'
+        : `On a dashboard, each refresh evaluates all steps, because ${reason}.`}
+      {reusableSteps > 0 && ` Now ${countText(reusableSteps)} of ${countText(steps)} steps can be reused.`}
+    </p>
+  )
+}
 
 function Operation({ node: { operation, runsOn, inputs, toShards, toCoordinator, reason } }: { node: PlanNode }) {
   return (
