@@ -77,6 +77,7 @@ async function compareDashboard(servers, endMs) {
       start: (endMs - hours * hourMs) / 1_000,
       end: endMs / 1_000,
       step: 30 * hours,
+      nocache: 1,
     })
     const responses = await Promise.all(
       servers.map(async ({ send }) => JSON.parse(String((await send(`/api/v1/query_range?${form}`)).body))),

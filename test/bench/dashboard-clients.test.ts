@@ -64,7 +64,7 @@ async function openDashboard(server, queries) {
     for (const { query, instant } of left) {
       const path = instant
         ? `query?${new URLSearchParams({ query })}`
-        : `query_range?${new URLSearchParams({ query, ...range })}`
+        : `query_range?${new URLSearchParams({ query, ...range, nocache: 1 })}`
       const startMs = performance.now()
       const response = await server.send(`/api/v1/${path}`)
       responses.push({ ...response, ms: performance.now() - startMs })

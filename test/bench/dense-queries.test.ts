@@ -17,7 +17,7 @@ const measuredRounds = 12
 /** Each round is an hour earlier, so that instants fall on all parts of a chunk. */
 const timeOf = (round) => endMs / 1000 - 1_234 - round * 3_600
 const range = (query, seconds, step) => (round) =>
-  `query_range?${new URLSearchParams({ query, start: timeOf(round) - seconds, end: timeOf(round), step })}`
+  `query_range?${new URLSearchParams({ query, start: timeOf(round) - seconds, end: timeOf(round), step, nocache: 1 })}`
 const instant = (query) => (round) => `query?${new URLSearchParams({ query, time: timeOf(round) })}`
 /** As a rule, it is evaluated once a minute. */
 const rule = (query) => (round) => `query?${new URLSearchParams({ query, time: timeOf(0) + round * 60 })}`

@@ -54,7 +54,7 @@ async function openDashboards({ nodes }: MeasuredNodes, queries): Promise<number
     const node = nodes[i % nodes.length]
     const { result } = await (instant
       ? node.api('query', { query, time: range.end })
-      : node.api('query_range', { query, ...range }))
+      : node.api('query_range', { query, ...range, nocache: '1' }))
     series += result.length
   })
   return series

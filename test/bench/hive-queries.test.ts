@@ -48,7 +48,13 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
       }
     }
     const ask = async (server: Server, query: string): Promise<unknown> =>
-      server.api('query_range', { query, start: String(startMs / 1000), end: String(endMs / 1000), step: '15' })
+      server.api('query_range', {
+        query,
+        start: String(startMs / 1000),
+        end: String(endMs / 1000),
+        step: '15',
+        nocache: '1',
+      })
     /**
      * By query, s of the lone server, and of each node when these are asked in turn. The lone one is asked in between,
      * so that whatever else the machine does falls on both. All are warm, as servers are after their first minute.

@@ -99,7 +99,7 @@ async function measure(url: string, processes: readonly Process[], { query, time
   const endMs = generatedStartMs + times[1]
   const stepMs = times[2]
   const range = { start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
-  const parameters = new URLSearchParams({ query, ...(stepMs === 0 ? { time: range.start } : range) })
+  const parameters = new URLSearchParams({ query, nocache: '1', ...(stepMs === 0 ? { time: range.start } : range) })
   const cpu = (): number => processes.reduce((sum, { pid }) => sum + cpuOf(pid), 0)
   const before = cpu()
   // `fetch` would give up after five minutes

@@ -109,7 +109,13 @@ it.skipIf(process.env['BENCH'] !== '1')(
         for (const value of values) expect(value / values[0]).toBeCloseTo(1, 1)
       }
     })
-    const form = new URLSearchParams({ query, start: Date.now() / 1_000 - 120, end: Date.now() / 1_000, step: 10 })
+    const form = new URLSearchParams({
+      query,
+      start: Date.now() / 1_000 - 120,
+      end: Date.now() / 1_000,
+      step: 10,
+      nocache: 1,
+    })
     await measure('2 graphs', async () => {
       for (const server of [...servers, ...servers])
         expect((await server.send(`/api/v1/query_range?${form}`)).status).toBe(200)

@@ -62,7 +62,7 @@ type Result = Readonly<{ metric: object; value?: [number, string]; values?: [num
 const instant = (query: string): string => `query?${new URLSearchParams({ query, time: String(endS) })}`
 const steps = large ? 61 : 5
 const range = (query: string): string =>
-  `query_range?${new URLSearchParams({ query, start: String(endS - (steps - 1) * 60), end: String(endS), step: '60' })}`
+  `query_range?${new URLSearchParams({ query, start: String(endS - (steps - 1) * 60), end: String(endS), step: '60', nocache: '1' })}`
 const last = (list: readonly Result[]): number[] =>
   list.map(({ value, values }) => Number((value ?? values!.at(-1)!)[1]))
 const total = (list: readonly Result[]): number => last(list).reduce((a, b) => a + b, 0)

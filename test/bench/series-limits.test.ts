@@ -243,6 +243,7 @@ it(
         start: `${end - 12}`,
         end: `${end}`,
         step: `${12 / steps}`,
+        nocache: '1',
       })
       const response = await fetch(`${node.url}/api/v1/query_range?${range}`)
       if (response.ok) await response.body.pipeTo(new WritableStream())

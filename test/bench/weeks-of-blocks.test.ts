@@ -31,7 +31,7 @@ const graphs = [
 const ranges = (name, text) =>
   graphs.map(({ span, seconds, step, window }) => [
     `${name}, ${span}`,
-    pathOf('query_range', { query: text.replace('WINDOW', window), start: end - seconds, end, step }),
+    pathOf('query_range', { query: text.replace('WINDOW', window), start: end - seconds, end, step, nocache: 1 }),
   ])
 const instant = (name, query) => [name, pathOf('query', { query, time: end })]
 const list = (name, route, parameters = {}) => [name, pathOf(route, { ...parameters, start: end - 1_814_400, end })]

@@ -78,7 +78,9 @@ export class Asked {
     // Without this header, the client may be a script that half-closes its connection, and its query runs for another
     // second
     const headers = process.env['BENCH'] === '1' ? { 'Accept-Encoding': 'identity' } : {}
-    this.#request = request(`${server.url}/api/v1/${path}?${new URLSearchParams(parameters)}`, {
+    // A repeated query must do all its work again
+    const form = new URLSearchParams({ ...parameters, nocache: '1' })
+    this.#request = request(`${server.url}/api/v1/${path}?${form}`, {
       agent: false,
       headers,
     })

@@ -62,7 +62,7 @@ export async function sendNewSeries(
 const everything = '{__name__=~".+"}'
 const range = (query: string, steps: number) => (): string => {
   const end = Math.floor(Date.now() / 1000)
-  return `/api/v1/query_range?${new URLSearchParams({ query, start: `${end - 120}`, end: `${end}`, step: (120 / steps).toFixed(3) })}`
+  return `/api/v1/query_range?${new URLSearchParams({ query, start: `${end - 120}`, end: `${end}`, step: (120 / steps).toFixed(3), nocache: '1' })}`
 }
 const plain = (path: string, name: string, value: string) => (): string =>
   `${path}?${new URLSearchParams({ [name]: value })}`
