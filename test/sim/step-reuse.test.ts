@@ -132,7 +132,7 @@ describe.each([1, 3])('with %i workers', (workers) => {
     await client.close()
   })
 
-  it('a deletion, an expired block and an imported one are changes', async () => {
+  it('a deletion, a retention rule, an expired block and an imported one are changes', async () => {
     const client = await open(workers, { world: { chunkRangeMs: 10 * minute } })
     const { world, storage } = client
     const input = range('sum(load)', 40, { startMs: at(0) })
@@ -147,6 +147,9 @@ describe.each([1, 3])('with %i workers', (workers) => {
     }
     await world.clock.advance(minute)
     await expectChange(() => storage.appender.deleteSeries([{ name: 'job', kind: '=', value: 'a' }], at(2), at(9)))
+
+    const cutoffs = [[{ matchers: [{ name: 'job', kind: '=', value: 'b' }], fromMs: at(5) }]]
+    await expectChange(() => storage.workers.setBlockOptions({ ...world.options.blocks, cutoffs }))
 
     // Moves the blocks away, and returns them as those of another program
     const blocks = blockNames(world.disk, '/data')

@@ -109,6 +109,22 @@ const query = (form: Readonly<Record<string, string>>): Question => ({
 const instant = (text: string, timeMs: number): Question => query({ query: text, time: String(timeMs / 1000) })
 const matcher = (name: string, value: string, operator = '='): string => `${name}${operator}${JSON.stringify(value)}`
 
+/** Panels of counters, of late samples, of series that end, and of a join. */
+const panels = [
+  'sum by (job, instance) (requests_total)',
+  'sum by (job) (count_over_time(queue_length[30m]))',
+  'count by (job, zone) (pod_info)',
+  pushedDown[0],
+]
+
+/** A dashboard that ends at this time. One range stays in the head, and the other reaches blocks or the bucket. */
+export function dashboardQuestions(endMs: number): Question[] {
+  return panels.map((text, i) => {
+    const [lengthMs, step] = i % 2 === 0 ? [2 * hour, '120'] : [6 * hour, '600']
+    return query({ query: text, ...requests.rangeForm({ startMs: endMs - lengthMs, endMs }), step })
+  })
+}
+
 /** About the targets and rules, at the present time. */
 export const liveQuestions: readonly Question[] = [
   ...['{job="node",__name__=~"open_files|wait.*|generation|up"}', '{__name__=~".+:.+"}', 'ALERTS'].map((text) => ({

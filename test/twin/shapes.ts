@@ -114,6 +114,11 @@ export abstract class Shape {
     return this.nodes[this.rng.below(this.nodes.length)].server
   }
 
+  /** Always the same node while it lives, because each node reuses only the steps of its own queries. */
+  get dashboardServer(): Server {
+    return this.nodes[0].server
+  }
+
   get isUpgraded(): boolean {
     return this.#launcher === this.#programs.current
   }

@@ -76,6 +76,7 @@ describe.skipIf(referenceMissing).each(plans)(`seed $seed, $size.series series $
         expect.fail(`${failures.length} failures, all with the logs in ${path}:\n${failures.slice(0, 5).join('\n')}`)
       }
       expect(outcome.judged).toBeGreaterThan(5 * outcome.notJudged)
+      expect(outcome.reusing.get(name), 'refreshes that have reused steps').toBeGreaterThan(2)
       expect(outcome.queriedDense.has(name), 'dense blocks were queried').toBe(plan.resources.drawsDense)
     })
   }

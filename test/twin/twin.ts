@@ -2,6 +2,8 @@
 // events.
 //
 //   history   remote write ─▶ event ─▶ questions, for each event        live   reload, then: event ─▶ new generation of the targets ─▶ questions
+//
+// A dashboard is refreshed between the last writes before each event, and after the event, so that it reuses steps.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import { until } from '../support/processes.ts'
@@ -9,6 +11,7 @@ import { numbersDifference } from '../support/query-responses.ts'
 import type { Server } from '../support/server.ts'
 import { History, hour, minute, stepMs, type Size } from './history.ts'
 import {
+  dashboardQuestions,
   isKnownWrong,
   liveQuestions,
   matching,
@@ -40,6 +43,8 @@ export type Outcome = {
   samples: number
   /** The shapes in which every node had dense blocks while all samples were queried. */
   queriedDense: Set<string>
+  /** By shape: how many refreshes of the dashboard have reused steps. */
+  reusing: Map<string, number>
   failures: Map<string, string[]>
   logs: Map<string, string>
 }
@@ -49,6 +54,8 @@ export type Outcome = {
  * second half.
  */
 const writtenShares = [0.35, 0.6, 0.73, 0.86]
+/** The second request keeps the steps of a small query, and the third reuses them. */
+const refreshesBeforeEvent = 3
 /** Scrapes, rules and the hand-over of both in a hive take some seconds. */
 const liveWaitMs = 60_000
 
@@ -84,6 +91,7 @@ class Twin {
     notJudged: 0,
     samples: 0,
     queriedDense: new Set(),
+    reusing: new Map(),
     failures: new Map(),
     logs: new Map(),
   }
@@ -224,22 +232,45 @@ class Twin {
 
   async #write(untilMs: number): Promise<void> {
     const { history } = this.#past
-    while (history.sentUntilMs + stepMs / 2 <= untilMs)
+    while (history.sentUntilMs + stepMs / 2 <= untilMs) {
       for (const body of history.nextStep())
         await Promise.all([
           write(this.#reference.server, body),
           this.#each((shape) => write(shape.server, body, !shape.isUpgraded)),
         ])
+      if (untilMs - history.sentUntilMs < (refreshesBeforeEvent - 0.5) * stepMs) await this.#refreshDashboard()
+    }
+  }
+
+  async #refreshDashboard(): Promise<void> {
+    const questions = dashboardQuestions(this.#past.history.sentUntilMs)
+    const wanted = await Promise.all(questions.map(({ request }) => request(this.#reference.server)))
+    const { reusing } = this.outcome
+    await this.#each(async (shape) => {
+      const server = shape.dashboardServer
+      const reusedSteps = async (): Promise<number> =>
+        (await server.metric('promhive_query_reuse_steps_total{result="reused"}')) ?? 0
+      const before = await reusedSteps()
+      for (const [i, question] of questions.entries()) {
+        const problem = await problemOf(question, wanted[i], server)
+        if (problem !== null) this.#fail(shape, `refresh of ${question.text}: ${problem}`)
+      }
+      if ((await reusedSteps()) > before) reusing.set(shape.name, (reusing.get(shape.name) ?? 0) + 1)
+    })
+    this.outcome.judged += questions.length
   }
 
   async #apply(events: readonly string[]): Promise<void> {
     const { history } = this.#past
     this.#event = `${events.join(', ')} at hour ${(history.sentUntilMs - history.startMs) / hour}`
-    if (events.includes('deletion')) await this.#delete()
     if (events.includes('restore')) this.#past.exemplarsFromMs = history.sentUntilMs
-    await this.#each(async (shape) => {
-      for (const event of events) if (event !== 'deletion') await shape[event](history.sentUntilMs)
-    })
+    for (const event of events) {
+      if (event === 'deletion') await this.#delete()
+      else await this.#each((shape) => shape[event](history.sentUntilMs))
+      // The second refresh reuses the steps of the first, and keeps them for the next event
+      await this.#refreshDashboard()
+      await this.#refreshDashboard()
+    }
   }
 
   async #delete(): Promise<void> {

@@ -31,7 +31,7 @@ type Options = Readonly<{
   wrap?: (inner: Queryable) => Queryable
 }>
 
-const defaults = {
+export const queryDefaults = {
   timeoutMs: null,
   limit: 0,
   lookbackMs: null,
@@ -120,7 +120,10 @@ export class RefreshingClient {
   /** The whole response or its error, without running the clock. */
   async request(input: RangeInput) {
     try {
-      const { data, warnings, infos, truncated } = await this.service.range({ ...defaults, ...input }, new Cancel())
+      const { data, warnings, infos, truncated } = await this.service.range(
+        { ...queryDefaults, ...input },
+        new Cancel(),
+      )
       const text = Buffer.concat(data).toString()
       releasePages(data)
       // Prometheus returns annotations in any order
@@ -139,7 +142,7 @@ export class RefreshingClient {
   }
 
   async explain(input: RangeInput) {
-    return (await this.world.run(this.service.explain({ ...defaults, ...input }, input, new Cancel())))!.plan.reuse
+    return (await this.world.run(this.service.explain({ ...queryDefaults, ...input }, input, new Cancel())))!.plan.reuse
   }
 
   async close(): Promise<void> {
