@@ -172,7 +172,8 @@ export class RangeRunner {
     this.#readsAgain = traits.readsWindowsAgain === true
     this.#floatsOnly = traits.floatsOnly === true
     const frame = this.#frame
-    budget.reserve(2 * times.steps * Uint32Array.BYTES_PER_ELEMENT) // the bounds of the windows
+    // The bounds and factors of the windows
+    budget.reserve(times.steps * (2 * Uint32Array.BYTES_PER_ELEMENT + Float64Array.BYTES_PER_ELEMENT))
     frame.setSteps(times.steps)
     frame.firstEndMs = times.firstEndMs
     frame.stepMs = times.stepMs
@@ -216,9 +217,10 @@ export class RangeRunner {
     frame.startTimes = this.#usesStartTimes ? columns.startTimes : null
     frame.omittedChanges = columns.omittedChanges
     this.#weights = columns.weights
-    // Histograms and anchored ranges change the windows while they are evaluated
-    const mayShare = histograms === null && !this.#call.anchored && columns.omitted === 0
-    if (mayShare && this.#sharing.fits(frame.times, length)) this.#uncountedSeries++
+    // Histograms and anchored ranges change the windows while they are evaluated, and start times need another kernel
+    const mayShare = histograms === null && !this.#call.anchored && frame.startTimes === null && columns.omitted === 0
+    frame.repeatsWindows = mayShare && this.#sharing.fits(frame.times, length)
+    if (frame.repeatsWindows) this.#uncountedSeries++
     else {
       this.#countRepeats()
       frame.omitted = columns.omitted

@@ -36,6 +36,9 @@ export function extrapolatedGrowth(
 ): void {
   const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, omitted, indexes: falls } = frame
   const fallCount = isCounter ? findFalls(values, frame.length, falls) : 0
+  if (frame.repeatsWindows && isCounter && fallCount === 0) return growthByFactors(frame, from, to, perSecond)
+
+  const { factors } = frame
   let fall = 0
   // The last factor that depended only on times, and these times relative to the end of their window. In a regular
   // series, they are the same for most windows, which saves several divisions for each.
@@ -73,6 +76,30 @@ export function extrapolatedGrowth(
         knownGaps = gaps
       }
     }
+    factors[k] = isOfTimes ? knownFactor : NaN
+    present[base + k] = 1
+  }
+}
+
+/**
+ * `extrapolatedGrowth` for a counter without resets, after a series with the same windows. That has left the factors
+ * that depend only on times, and NaN for the other windows.
+ */
+function growthByFactors(frame: WindowFrame, from: number, to: number, perSecond: boolean): void {
+  const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, factors } = frame
+  const isCounter = true
+  for (let k = from; k < to; k++) {
+    const a = lo[k]!
+    const b = hi[k]!
+    if (b - a < 2) continue
+    const first = values[a]!
+    const growth = values[b - 1]! - first
+    let factor = factors[k]!
+    if (!(growth <= first) || factor !== factor) {
+      const end = firstEndMs + k * stepMs
+      factor = growthFactor(growth, first, times[a]!, times[b - 1]!, b - a - 1, end, rangeMs, isCounter, perSecond)
+    }
+    out[base + k] = growth * factor
     present[base + k] = 1
   }
 }

@@ -44,6 +44,10 @@ export class WindowFrame {
    */
   evalStartMs = 0
   evalStepMs = 0
+  /** Whether times and windows are those of the previous series, and the same kernel has handled that. */
+  repeatsWindows = false
+  /** A number for each step, which a kernel may keep for series with `repeatsWindows`. */
+  factors = new Float64Array(0)
   /** Memory for kernels, with at least `length + 1` entries. */
   indexes = shared.indexes
   numbers = shared.numbers
@@ -53,6 +57,7 @@ export class WindowFrame {
     if (this.lo.length < steps) {
       this.lo = new Uint32Array(steps)
       this.hi = new Uint32Array(steps)
+      this.factors = new Float64Array(steps)
     }
   }
 
