@@ -19,7 +19,11 @@ export interface SampleWriter {
   write(sample: FederatedSample): void
 }
 
-const [quote, comma, backslash, closeBrace, newline] = [34, 44, 92, 125, 10]
+const quote = 34
+const comma = 44
+const backslash = 92
+const closeBrace = 125
+const newline = 10
 
 /** Writes lines whose series look like those of `seriesText`, without making a string of each. */
 export class TextSampleWriter implements SampleWriter {
