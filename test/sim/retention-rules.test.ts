@@ -200,6 +200,19 @@ it.each(['a', ''])('leaves the way back after a migration, and lets it finish: r
   expect(dispensableTest(disk, '/prometheus', '/data')(original.ulid)).toBe(true)
 })
 
+it('takes the original back from a snapshot when the rule is gone', async () => {
+  const { disk, path, maintain, edit, stored, visible } = await begin({ a: '1h' })
+  linkBlock(disk, path, '/snapshot')
+  await maintain()
+  expect(stored()).toEqual(['b', 'c'])
+
+  await edit({})
+  linkBlock(disk, '/snapshot', path)
+  await maintain()
+  await maintain()
+  expect([stored(), await visible()]).toEqual([all, all])
+})
+
 it('forgets which blocks equal a former bucket', async () => {
   const { disk, maintain } = await begin({ a: '1h' })
   disk.makeDirectory('/data/promhive/history')

@@ -6,6 +6,7 @@ import { readMeta, writeMeta } from '../../src/storage/tsdb/block/meta.ts'
 import type { Queryable } from '../../src/storage/query/queryable.ts'
 import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { RefreshingClient, type RangeInput } from '../support/storage/refreshing-client.ts'
+import { rulesOf } from '../support/storage/retention-rules.ts'
 
 const minute = 60_000
 const beginMs = 1_700_006_400_000
@@ -148,8 +149,14 @@ describe.each([1, 3])('with %i workers', (workers) => {
     await world.clock.advance(minute)
     await expectChange(() => storage.appender.deleteSeries([{ name: 'job', kind: '=', value: 'a' }], at(2), at(9)))
 
-    const cutoffs = [[{ matchers: [{ name: 'job', kind: '=', value: 'b' }], fromMs: at(5) }]]
-    await expectChange(() => storage.workers.setBlockOptions({ ...world.options.blocks, cutoffs }))
+    // The samples are hidden before their blocks are rewritten
+    await world.run(storage.maintain())
+    await expectChange(() => storage.configure({ ...storage.settings, retentionRules: rulesOf({ '{job="b"}': '1m' }) }))
+    await world.run(storage.maintain())
+    await world.clock.advance(minute)
+    expect(storage.retentionRules.status()!.removed.series).toBeGreaterThan(0)
+    expect(await refresh(client, input)).toBe(0)
+    await world.run(storage.configure({ ...storage.settings, retentionRules: undefined }))
 
     // Moves the blocks away, and returns them as those of another program
     const blocks = blockNames(world.disk, '/data')

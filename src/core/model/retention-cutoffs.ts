@@ -2,6 +2,7 @@
 //
 // A cutoff depends only on the rules and the time, and not on how blocks were merged. So all shards and replicas keep
 // the same samples. It advances in steps, which are lengths of blocks, so most blocks pass it as a whole.
+import { sha256Hex } from '../base/digests.ts'
 import { largest, smallest } from '../base/extremes.ts'
 import type { Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
@@ -36,8 +37,8 @@ export function latestCutoffMs(cutoffs: Cutoffs): number {
   return smallest(cutoffs.map((list) => largest(list.map(({ fromMs }) => fromMs))))
 }
 
-/** A text that changes only if the cutoffs change within [startMs, endMs). */
+/** A digest that changes only if the cutoffs change within [startMs, endMs). */
 export function cutoffsKey(cutoffs: Cutoffs, startMs: number, endMs: number): string {
   const within = ({ matchers, fromMs }: Cutoff) => [matchers, Math.min(Math.max(fromMs, startMs), endMs)]
-  return JSON.stringify(cutoffs.map((list) => list.map(within)))
+  return sha256Hex(JSON.stringify(cutoffs.map((list) => list.map(within))))
 }

@@ -9,6 +9,7 @@ import type { Clock } from '../../../core/ports/clock.ts'
 import { lacksRoom } from '../../../core/ports/disk-reserve.ts'
 import { hasOtherLinks } from '../../tsdb/block/directory.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { ulidFrom } from '../../tsdb/block/ulid.ts'
 import { findExpired, nothingExpired, writeUnexpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
 import type { ExpiringBlock, ExpiryHold, ExpiryStatus } from '../shared/expiry.ts'
 import type { BlockConversionDependencies } from './block-conversion.ts'
@@ -140,6 +141,7 @@ export class BlockExpiry {
       const rest = blocks.addWritten(made.value.ulid)
       blocks.expired.note(rest, nothingExpired)
       blocks.remove(block)
+      this.#disown(rest, block)
       this.#count(part, sizeBytes - rest.sizeBytes)
       log.info(
         {
@@ -153,6 +155,24 @@ export class BlockExpiry {
       )
     } catch (thrown) {
       this.#fail(block, thrown)
+    }
+  }
+
+  /**
+   * A block that another one names as its parent is deleted when it is found. But an operator who regrets a rule may
+   * copy the original back from a snapshot. So the parent gets a name that no block has. An empty list would not do,
+   * because only a block with a parent keeps its key.
+   */
+  #disown(rest: BlockReader, original: BlockReader): void {
+    const { disk, setup, log } = this.#deps
+    const { meta } = rest
+    try {
+      if (disk.exists(original.path)) return
+      disk.syncDirectory(setup.dataDirectory)
+      const parents = meta.compaction.parents.map((one) => ({ ...one, ulid: ulidFrom(0, `removed ${one.ulid}`) }))
+      rest.rewriteMeta({ ...meta, compaction: { ...meta.compaction, parents } })
+    } catch (thrown) {
+      log.warn({ block: meta.ulid, err: messageOf(thrown) }, 'cannot record that the original of a block is gone')
     }
   }
 

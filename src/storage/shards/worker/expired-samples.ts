@@ -6,14 +6,18 @@ import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { nothingExpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
 import type { BlockPart } from './foreign-blocks.ts'
 
+/** A finding also holds for later cutoffs, as long as their `key` for the block's time is the same. */
+type Finding = Readonly<{ cutoffs: Cutoffs | null; key: string; part: ExpiredPart }>
+
 export class ExpiredSamples {
   readonly #onChange: () => void
   /**
    * Kept only in memory. So a block from a backup, a backfill or a repair needs no special case, and none can claim to
    * have been filtered.
    */
-  readonly #findings = new WeakMap<BlockReader, Readonly<{ key: string; part: ExpiredPart }>>()
+  readonly #findings = new WeakMap<BlockReader, Finding>()
   #cutoffs: Cutoffs | null = null
+  #cutoffOf = cutoffFinder([])
 
   constructor(onChange: () => void) {
     this.#onChange = onChange
@@ -27,6 +31,7 @@ export class ExpiredSamples {
   setCutoffs(cutoffs: Cutoffs | null): void {
     if (JSON.stringify(cutoffs) === JSON.stringify(this.#cutoffs)) return
     this.#cutoffs = cutoffs
+    this.#cutoffOf = cutoffFinder(cutoffs ?? [])
     this.#onChange()
   }
 
@@ -34,12 +39,18 @@ export class ExpiredSamples {
   partOf(block: BlockReader): ExpiredPart | null {
     if (this.#cutoffs === null || latestCutoffMs(this.#cutoffs) <= block.meta.minTime) return nothingExpired
     const finding = this.#findings.get(block)
-    return finding?.key === this.#keyOf(block) ? finding.part : null
+    if (finding === undefined) return null
+    if (finding.cutoffs === this.#cutoffs) return finding.part
+
+    const isValid = finding.key === this.#keyOf(block)
+    if (isValid) this.#findings.set(block, { ...finding, cutoffs: this.#cutoffs })
+    else this.#findings.delete(block)
+    return isValid ? finding.part : null
   }
 
   /** Notes what a check against the present cutoffs has found. */
   note(block: BlockReader, part: ExpiredPart): void {
-    this.#findings.set(block, { key: this.#keyOf(block), part })
+    this.#findings.set(block, { cutoffs: this.#cutoffs, key: this.#keyOf(block), part })
     // Queries of this block need no filter any more
     if (part.series === 0) this.#onChange()
   }
@@ -49,7 +60,7 @@ export class ExpiredSamples {
     const { block, minTime, maxTime } = part
     if (this.#cutoffs === null || this.partOf(block)?.series === 0) return [part]
 
-    const cutoffOf = cutoffFinder(this.#cutoffs)
+    const cutoffOf = this.#cutoffOf
     const starts = new Set([minTime, ...this.#cutoffs.flat().map(({ fromMs }) => Math.max(minTime, fromMs))])
     return [...starts]
       .filter((fromMs) => fromMs <= maxTime)
