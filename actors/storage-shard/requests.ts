@@ -445,22 +445,7 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
       }
       return { body: response }
     },
-    conversionHold: ({ ulid }) => ({ body: compaction.conversion.holdOf(ulid) }),
-    startConversion: ({ ulid }) => {
-      compaction.conversion.start(ulid)
-      return done
-    },
-    conversionState: () => ({ body: compaction.conversion.state }),
-    startExpiryCheck: () => {
-      compaction.expiry.startCheck()
-      return done
-    },
-    startExpiry: ({ ulid }) => {
-      compaction.expiry.startRewrite(ulid)
-      return done
-    },
-    dropExpiredBlock: ({ ulid }) => ({ body: compaction.expiry.drop(ulid) }),
-    expiryStatus: () => ({ body: compaction.expiry.status() }),
+    ...rewriteRequests(state),
     replicaSizes: () => ({ body: replicaSizes(state) }),
     // Writes copies of the blocks, merged into one for each window, for tools that reject overlapping blocks
     writeWholeBlocks: ({ directory, plan }) => {
@@ -602,5 +587,37 @@ function status(state: WorkerState): WorkerStatus {
     applied: Array.from(shards, ([shard, { applied }]) => ({ shard, applied })),
     filesDamaged: state.damage.found + state.manifests.filesDamaged,
     families: [...blocks.metrics(), ...state.families()],
+  }
+}
+
+type RewriteOperation =
+  | 'conversionHold'
+  | 'startConversion'
+  | 'conversionState'
+  | 'startExpiryCheck'
+  | 'startExpiry'
+  | 'dropExpiredBlock'
+  | 'expiryStatus'
+
+/** The handlers by which the main thread has one block at a time made dense, or rid of its expired samples. */
+function rewriteRequests({ compaction }: WorkerState): Handlers<RewriteOperation> {
+  const done = { body: null }
+  return {
+    conversionHold: ({ ulid }) => ({ body: compaction.conversion.holdOf(ulid) }),
+    startConversion: ({ ulid }) => {
+      compaction.conversion.start(ulid)
+      return done
+    },
+    conversionState: () => ({ body: compaction.conversion.state }),
+    startExpiryCheck: () => {
+      compaction.expiry.startCheck()
+      return done
+    },
+    startExpiry: ({ ulid }) => {
+      compaction.expiry.startRewrite(ulid)
+      return done
+    },
+    dropExpiredBlock: ({ ulid }) => ({ body: compaction.expiry.drop(ulid) }),
+    expiryStatus: () => ({ body: compaction.expiry.status() }),
   }
 }

@@ -1,7 +1,7 @@
 // What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know
 // none of it.
 import type { Offset, ShardId } from '../../src/core/model/ids.ts'
-import type { Cutoffs } from '../../src/core/model/retention-cutoffs.ts'
+import type { Cutoffs } from '../../src/core/model/retention/cutoffs.ts'
 import type { BatchDeletion } from './batch-parts.ts'
 
 /** A closed range of sample times. */

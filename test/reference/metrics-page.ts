@@ -4,7 +4,7 @@ import { code, codeBlock, fromPlainText, page, paragraph, table, type Files } fr
 
 /** A metric belongs to the first topic that matches its name. */
 const topics = [
-  { title: 'Storage', names: /^promhive_(storage|dense|head|log|appends)_/, note: '' },
+  { title: 'Storage', names: /^promhive_(storage|dense|retention|head|log|appends)_/, note: '' },
   {
     title: 'Limits',
     names: /^promhive_(memory|series_limit|target)/,

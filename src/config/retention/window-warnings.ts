@@ -15,7 +15,9 @@ import { childrenOf } from '../../promql/walk.ts'
 type Window = Readonly<{ matchers: readonly Matcher[]; reachMs: number }>
 type Reader = Readonly<{ name: string; reachMs: number }>
 
-/** At most one warning for each retention rule. It goes by the selectors, so that it comes before any sample is lost. */
+/**
+ * At most one warning for each retention rule. It goes by the selectors, so that it comes before any sample is lost.
+ */
 export function shortWindowWarnings(
   rules: readonly RetentionRule[],
   groups: readonly RuleGroup[],

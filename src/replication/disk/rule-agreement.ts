@@ -1,5 +1,5 @@
-// Retention rules act only while all members of a hive have the same ones. Each node states a digest of its rules in the
-// table. So a node that is down counts with the rules that it had, and holds up only a change of them.
+// Retention rules act only while all members of a hive have the same ones. Each node states a digest of its rules in
+// the table. So a node that is down counts with the rules that it had, and holds up only a change of them.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { StatedRules } from '../../../protocols/bus/cluster-table.ts'
 import { upgradeForRetentionRules } from '../../../protocols/bus/older-members.ts'

@@ -149,7 +149,7 @@ function* withRules(
   if (limits === null) throw invalid(limitsFile, problems.map(explainProblem))
   const { tenants: tenantLimits, ...seriesLimits } = limits
   const retention = retentionFile === '' ? undefined : loadRetention(retentionFile, config, files)
-  warnings.push(...(retention?.warnings ?? []))
+  for (const warning of retention?.warnings ?? []) warnings.push(warning)
 
   // The shared checksum omits these two files, because nodes that differ in them can still share their work
   const shared = [...config.files, ...rules.files]

@@ -252,23 +252,13 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const openedMs = clock.monotonicMs() - startedMs
 
     const storedSeries = new StoredSeries({ workers, clock, hive })
-    const conversion = new DenseConversion({ options, clock, logger: deps.logger, workers, layout: running, hive })
+    const common = { options, disk, clock, logger: deps.logger, workers, hive }
+    const conversion = new DenseConversion({ ...common, layout: running })
     // An older release must not join a hive that was founded on dense blocks
     if (running.isDense) void conversion.lockOutOlderReleases()
-    const rules = new RuleRetention({ options, disk, clock, logger: deps.logger, workers, hive }, options)
-    const maintenance = new Maintenance({
-      options,
-      disk,
-      clock,
-      logger: deps.logger,
-      workers,
-      appender: openAppender,
-      logFiles,
-      log: retained ?? undefined,
-      conversion,
-      rules,
-      hive,
-    })
+    const rules = new RuleRetention(common, options)
+    const parts = { appender: openAppender, logFiles, log: retained ?? undefined, conversion, rules }
+    const maintenance = new Maintenance({ ...common, ...parts })
     const holders =
       hive?.opened(workers, openAppender, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
 

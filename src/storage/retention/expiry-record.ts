@@ -2,6 +2,7 @@
 // --finish` tells an expired block from a lost one, whose original it must keep. emptied.json beside it has the times
 // of the blocks of which retention rules have left nothing.
 import { messageOf } from '../../core/base/errors.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { integer, list, object } from '../../core/base/shape.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -49,8 +50,8 @@ export function recordEmptied(disk: Disk, dataDirectory: string, { minTime, maxT
     const ranges = emptiedRanges(disk, dataDirectory)
     const touching = ranges.filter((range) => range.minTime <= maxTime && range.maxTime >= minTime)
     const joined = {
-      minTime: Math.min(minTime, ...touching.map((range) => range.minTime)),
-      maxTime: Math.max(maxTime, ...touching.map((range) => range.maxTime)),
+      minTime: Math.min(minTime, smallest(touching.map((range) => range.minTime))),
+      maxTime: Math.max(maxTime, largest(touching.map((range) => range.maxTime))),
     }
     const others = ranges.filter((range) => !touching.includes(range))
     writeState(disk, emptiedPathIn(dataDirectory), emptiedFormat, { ranges: [...others, joined] })

@@ -204,8 +204,8 @@ export class Maintenance {
   }
 
   /**
-   * Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. Returns the
-   * blocks that these copies need.
+   * Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. Returns
+   * the blocks that these copies need.
    */
   async #copy(
     { owner = '' }: Settings,

@@ -149,8 +149,9 @@ export class BlockRewrites {
     let uploaded: ReadonlySet<string> = new Set()
     try {
       uploaded = new Set((JSON.parse(utf8Text(disk.read(path))) as Readonly<{ uploaded?: string[] }>).uploaded)
-    } catch {
+    } catch (thrown) {
       // Unlike merges, the rules wait until the file can be read
+      this.#deps.logger.debug({ path, err: messageOf(thrown) }, 'Cannot read the file of uploaded blocks')
     }
     return ({ ulid, compaction }) => compaction.level === 1 && !uploaded.has(ulid)
   }

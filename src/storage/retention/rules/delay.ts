@@ -3,9 +3,9 @@
 //   file     A ──────────── B ───── C ───────────────────────▶
 //   acting   A ──────────── A, B ── A, B, C ─── (delay) ─── C ▶     a sample goes only if all of these remove it
 //
-// The delay counts the time in which the server runs, by the monotonic clock. A date would not do: after a start, nothing
-// tells a clock that is ahead from a long stop, and nobody has seen a notice during that stop. Without a usable record,
-// as after a restore, the earlier rules are taken to have kept everything.
+// The delay counts the time in which the server runs, by the monotonic clock. A date would not do: after a start,
+// nothing tells a clock that is ahead from a long stop, and nobody has seen a notice during that stop. Without a usable
+// record, as after a restore, the earlier rules are taken to have kept everything.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { count, list, object, text, textOf, type Shape } from '../../../core/base/shape.ts'

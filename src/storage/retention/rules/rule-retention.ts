@@ -4,7 +4,7 @@
 //   all members have the rules ─▶ their delay has passed ─▶ the clock is trusted ─▶ cutoffs ─▶ block-rewrites.ts
 import type { RetentionHold, RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
 import { printDuration } from '../../../core/model/duration.ts'
-import type { Cutoffs } from '../../../core/model/retention-cutoffs.ts'
+import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import { noRetentionRules, type RetentionRule, type RetentionRules } from '../../../core/model/retention-rules.ts'
 import type { StorageWorkers } from '../../shards/main/workers.ts'
 import type { BlockOptions } from '../../shards/shared/worker-protocol.ts'

@@ -12,7 +12,7 @@ import type {
   ReplicaSummary,
   TimeSpan,
 } from '../../../../protocols/bus/repair-messages.ts'
-import type { Cutoffs } from '../../../core/model/retention-cutoffs.ts'
+import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import { operation, type RangeRequest } from './operations.ts'
 
 /** Asks for the samples of a shard within `span`, as a block in `directory`. */

@@ -3,7 +3,7 @@
 //
 // A foreign block has series of all shards, such as one that Prometheus wrote. A shard's modulus is the power of two by
 // which it selects series hashes; a split doubles it. A loss is a time range in which a shard may lack samples.
-import type { Cutoffs } from '../../../core/model/retention-cutoffs.ts'
+import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import type { ErrorCode } from '../../../core/base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'

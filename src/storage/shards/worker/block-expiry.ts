@@ -1,10 +1,10 @@
-// Removes the samples that retention rules no longer keep from the blocks of a storage worker. Its jobs wait in the same
-// queue as merges, so the two never run at once. The main thread sets the cutoffs, and chooses the next block
+// Removes the samples that retention rules no longer keep from the blocks of a storage worker. Its jobs wait in the
+// same queue as merges, so the two never run at once. The main thread sets the cutoffs, and chooses the next block
 // (src/storage/retention/rules/).
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
 import { stepsWhile, type Steps } from '../../../core/base/steps.ts'
-import type { Cutoffs } from '../../../core/model/retention-cutoffs.ts'
+import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import { lacksRoom } from '../../../core/ports/disk-reserve.ts'
 import { hasOtherLinks } from '../../tsdb/block/directory.ts'

@@ -1,7 +1,7 @@
 // Knows which blocks of a storage worker have samples that retention rules no longer keep, and hides these samples from
-// queries. Blocks are rewritten one at a time, and some may wait for long. Without the hiding, sums over old times would
-// meanwhile have the series of only some shards.
-import { cutoffFinder, cutoffsKey, latestCutoffMs, type Cutoffs } from '../../../core/model/retention-cutoffs.ts'
+// queries. Blocks are rewritten one at a time, and some may wait for long. Without the hiding, sums over old times
+// would meanwhile have the series of only some shards.
+import { cutoffFinder, cutoffsKey, latestCutoffMs, type Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { nothingExpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
 import type { BlockPart } from './foreign-blocks.ts'

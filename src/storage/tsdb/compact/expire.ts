@@ -4,7 +4,7 @@ import type { Steps } from '../../../core/base/steps.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { printLabels } from '../../../core/model/labels.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
-import { cutoffFinder, cutoffsKey, type Cutoffs } from '../../../core/model/retention-cutoffs.ts'
+import { cutoffFinder, cutoffsKey, type Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import { ruleFinder } from '../../../core/model/retention-rules.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -114,7 +114,8 @@ function chunksFrom(fromMs: number, chunk: ChunkData, printSeries: () => string)
 
   let isSame = original.length === encoded.length
   for (let i = 0; isSame && i < original.length; i++) {
-    const [a, b] = [original.histograms?.[i] ?? null, encoded.histograms?.[i] ?? null]
+    const a = original.histograms?.[i] ?? null
+    const b = encoded.histograms?.[i] ?? null
     isSame = isSameSample(original, i, encoded, i) && (a === null || b === null ? a === b : isSameHistogram(a, b))
   }
   if (isSame) return rest
@@ -135,6 +136,7 @@ function isSameHistogram(a: Histogram, b: Histogram): boolean {
     ...one.negativeBuckets,
     ...(one.customBounds ?? []),
   ]
-  const [left, right] = [numbersOf(a), numbersOf(b)]
+  const left = numbersOf(a)
+  const right = numbersOf(b)
   return left.length === right.length && left.every((number, i) => Object.is(number, right[i]))
 }

@@ -4,7 +4,7 @@
 import type { Loss } from '../../../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../../../core/base/errors.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
-import type { Cutoffs } from '../../../../core/model/retention-cutoffs.ts'
+import type { Cutoffs } from '../../../../core/model/retention/cutoffs.ts'
 import type { Disk } from '../../../../core/ports/disk.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
 import { spanOf } from '../../shared/losses.ts'

@@ -6,7 +6,7 @@ import { PromhiveError } from '../../../../core/base/errors.ts'
 import { smallest } from '../../../../core/base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../../core/base/steps.ts'
 import type { Labels } from '../../../../core/model/labels.ts'
-import { cutoffFinder, type Cutoffs } from '../../../../core/model/retention-cutoffs.ts'
+import { cutoffFinder, type Cutoffs } from '../../../../core/model/retention/cutoffs.ts'
 import { withinRoom } from '../../../../core/ports/disk-reserve.ts'
 import { linkBlock } from '../../../tsdb/block/directory.ts'
 import {

@@ -2,11 +2,11 @@
 //
 // A cutoff depends only on the rules and the time, and not on how blocks were merged. So all shards and replicas keep
 // the same samples. It advances in steps, which are lengths of blocks, so most blocks pass it as a whole.
-import { sha256Hex } from '../base/digests.ts'
-import { largest, smallest } from '../base/extremes.ts'
-import type { Labels } from './labels.ts'
-import type { Matcher } from './matcher.ts'
-import { ruleFinder } from './retention-rules.ts'
+import { sha256Hex } from '../../base/digests.ts'
+import { largest, smallest } from '../../base/extremes.ts'
+import type { Labels } from '../labels.ts'
+import type { Matcher } from '../matcher.ts'
+import { ruleFinder } from '../retention-rules.ts'
 
 /** `fromMs` is the time of the oldest samples that stay; -Infinity if all do. */
 export type Cutoff = Readonly<{ matchers: readonly Matcher[]; fromMs: number }>
