@@ -1,4 +1,5 @@
-// Follows docs/getting-started.md and second-day.md on Debian machines. Only intervals and thresholds differ.
+// Follows docs/getting-started.md, second-day.md and the step for an old service in upgrades.md on Debian machines.
+// Only intervals and thresholds differ.
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
@@ -18,7 +19,7 @@ const quickly = `--interval=3s --down-after=${downAfterSeconds}s --disk-threshol
 const typo = 'echo "groups: [{name: a, rules: [{alert: A, expr: up ==}]}]" > /etc/promhive/rules/typo.yml'
 
 const pageOf = (name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8')
-const [tutorial, secondDay] = ['getting-started', 'second-day'].map((name) =>
+const [tutorial, secondDay, upgrades] = ['getting-started', 'second-day', 'upgrades'].map((name) =>
   Array.from(pageOf(name).matchAll(/^```sh\n([^]*?)\n```\n(?:\n```text\n([^]*?)\n```)?/gm)),
 )
 
@@ -279,7 +280,7 @@ describe.skipIf(work === undefined)(
       const filesBefore = await files()
       const idBefore = await processId()
       await shell(typo)
-      expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted[^]*second-day.md/)
+      expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted[^]*upgrades.md/)
       await expectData(old)
       expect(await processId()).toBe(idBefore)
       expect(await shell('rm /etc/promhive/rules/typo.yml; dpkg --install promhive_*.deb')).toContain(
@@ -289,8 +290,8 @@ describe.skipIf(work === undefined)(
       expect(await files()).toBe(filesBefore)
       expect((await api(old, 'status/flags'))['config.fallback-path']).toBe('/var/cache/promhive')
       await expect(shell('promhive cluster backup backup')).rejects.toThrow('--web.enable-admin-api')
-      await nextStep(secondDay, old)
-      expect(secondDay).toEqual([])
+      await nextStep(upgrades, old)
+      expect([...secondDay, ...upgrades]).toEqual([])
       await untilCount(old, 'mine', 1)
       await shell('promhive cluster backup backup')
       await sleep(2 * downAfterSeconds * 1000)

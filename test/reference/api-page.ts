@@ -74,7 +74,7 @@ function additions(): string[] {
       \`null\` where there is no sample. Prometheus ignores the parameter.`),
     paragraph(`\`/api/v1/status/tsdb\` also takes VictoriaMetrics' \`match[]\`, \`focusLabel\` and \`topN\`, and then adds
       \`totalSeries\` and \`seriesCountByFocusLabelValue\`. \`headStats\` are always those of all series.`),
-    'In `/api/v1/rules`, a group that is in its [warm-up](../internals/rules.md#after-a-downtime) has `warmUpUntil`.',
+    'In `/api/v1/rules`, a group that is in its [warm-up](../on-call.md#after-a-restart) has `warmUpUntil`.',
   ]
 }
 

@@ -48,6 +48,7 @@ it.each([
   ['nats-subjects', 'nats-subjects'],
   ['nats-subjects', 'permissions'],
   ['internals/notification-sizes', 'sizes-of-notifications'],
+  ['internals/upstream', 'event-recorder'],
 ])('the former address %s#%s still has its heading', (name, anchor) => {
   expect(deadOf([`${mergedPages.get(name)}#${anchor}`])).toEqual([])
 })

@@ -22,6 +22,7 @@ export const mergedPages: ReadonlyMap<string, string> = new Map([
   ['bucket-labels', 'bucket-maintenance'],
   ['nats-subjects', 'nats'],
   ['internals/notification-sizes', 'receivers'],
+  ['internals/upstream', 'compatibility'],
 ])
 
 export function collectPages(root: string): Collected {
