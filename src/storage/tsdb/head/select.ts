@@ -61,6 +61,8 @@ function seriesWith(
     for (let k = 1; k < bySize.length && found.length > 0; k++) found = narrow(head, found, bySize[k]!)
   }
 
+  if (shards === null && tests.length === 0) return found
+
   // Keeps, in place, the series that are in a wanted shard and pass all tests
   let n = 0
   outer: for (let i = 0; i < found.length; i++) {
