@@ -3,11 +3,11 @@
 import { metricNameLabel } from '../../core/model/labels.ts'
 import type { VectorMatching } from '../ast.ts'
 import { hasCounterSuffix } from '../functions/range.ts'
-import type { Leaf, LeafAggregate } from '../leaf/leaf.ts'
+import type { LeafAggregate } from '../leaf/leaf.ts'
 import { checkFunctions } from '../series-operations.ts'
 import { isMetadataLabel } from '../vector.ts'
 import { parentsOf } from './chains.ts'
-import type { Node, Plan } from './node.ts'
+import type { Node, Plan, PlannedLeaf } from './node.ts'
 
 export type NarrowableLeaf = Readonly<{
   /** The other side of the join. */
@@ -32,9 +32,10 @@ export function narrowableLeaves(plan: Plan): Map<number, NarrowableLeaf> {
   const onlyParentOf = (node: Node): Node | null => (parents.get(node)!.length === 1 ? parents.get(node)![0]! : null)
   for (const base of parents.keys()) {
     if (base.kind !== 'leaf') continue
-    const { leaf } = plan.leaves[base.leaf]!
+    const planned = plan.leaves[base.leaf]!
+    const { leaf } = planned
     const results = leaf.aggregates.length + Number(leaf.wantsVector)
-    if (results !== 1 || !isSilent(leaf)) continue
+    if (results !== 1 || !isSilent(planned)) continue
 
     let operand: Node = base
     let parent = onlyParentOf(operand)
@@ -68,15 +69,16 @@ function joinOf(node: Node, operand: Node): Omit<NarrowableLeaf, 'names'> | null
 }
 
 /** Whether the leaf has neither errors nor annotations for series of floats that are distinct without their name. */
-function isSilent({ sameName, work, operations = [], matchers }: Leaf): boolean {
+function isSilent({ leaf, params }: PlannedLeaf): boolean {
+  const { sameName, work, operations = [], matchers } = leaf
   if (!sameName || work.kind === 'raw') return false
   // Trimming a float has an info
   if (operations.some((one) => one.kind === 'operator' && (one.op === '</' || one.op === '>/'))) return false
   if (work.kind === 'lookback') return work.mode === 'value' || work.mode === 'time'
 
-  const { func, params, anchored, smoothed } = work.call
+  const { func, anchored, smoothed } = work.call
   // An invalid argument or modifier is reported if any series has samples
-  if (params.length > 0 || anchored || smoothed) return false
+  if (params.length > 0 || work.call.params.length > 0 || anchored || smoothed) return false
   if (func !== 'rate' && func !== 'increase') return true
   return matchers.some(({ name, kind, value }) => name === metricNameLabel && kind === '=' && hasCounterSuffix(value))
 }

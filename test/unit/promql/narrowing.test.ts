@@ -124,6 +124,17 @@ it.each([
   expect(matchers.size).toBe(0)
 })
 
+it.each([
+  ['quantile_over_time(2, x_total[3m])', 'quantile value should be'],
+  ['double_exponential_smoothing(x_total[3m], 2, 0.5)', 'invalid smoothing factor'],
+  ['(x_total </ 1)', 'incompatible sample types'],
+  ['rate(gauge[3m])', 'might not be a counter'],
+])('keeps what Prometheus says about %s, although no series matches', (many, text) => {
+  const source = sourceOf([...everyday, ...pods('gauge', () => '1x12'), 'lonely{pod="q"} 1x12'])
+  const { outcome } = run(`${many} * on (pod) group_left lonely`, [source], { narrows: true })
+  expect(JSON.stringify(outcome)).toContain(text)
+})
+
 it('gives the same series in the same order, and the same annotations and errors, as the plain join', () => {
   const rng = seededRng(Number(process.env['SEED'] ?? 1))
   const pick = (...list) => list[rng.below(list.length)]
