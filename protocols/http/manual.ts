@@ -1,7 +1,7 @@
 // The manual, as the build writes it to dist/ui/manual/ and every server offers it below /manual/:
 //
 //   contents.json      the navigation
-//   search.json        the sections of all pages as plain text
+//   search.json        the sections of all pages but the changelog, as plain text
 //   pages/NAME.json    a rendered page
 //   pages/NAME.md      the same page for clients without a browser
 //   files/PATH         images and examples, by their paths in the repository
@@ -20,6 +20,10 @@ export type ManualBlock =
 export type ManualHeading = Readonly<{ text: string; anchor: string; depth: number }>
 export type ManualPage = Readonly<{ title: string; headings: readonly ManualHeading[]; blocks: readonly ManualBlock[] }>
 
+/** In the order in which a search lists them. */
+export const manualPageKinds = ['guide', 'reference', 'internals'] as const
+export type ManualPageKind = (typeof manualPageKinds)[number]
+
 /** The text from one heading to the next. `heading` is '' for the text below the page's title. */
 export type ManualSection = Readonly<{
   /** `NAME` or `NAME#ANCHOR`. */
@@ -27,8 +31,7 @@ export type ManualSection = Readonly<{
   title: string
   heading: string
   text: string
-  /** Whether the page is for operators. Internals and the changelog are not, and rank lower in a search. */
-  isGuide: boolean
+  kind: ManualPageKind
 }>
 
 /**

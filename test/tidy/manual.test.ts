@@ -38,6 +38,18 @@ it('the navigation has all pages of docs/', () => {
   expect(deadOf(names)).toEqual([])
 })
 
+it('guides link to no internals, and name no older release', () => {
+  // The upgrades are about older releases, and figures name the release that was measured
+  const exempt = ['docs/upgrades.md', 'docs/performance.md']
+  const guides = Array.from(pages.values(), ({ path }) => path).filter((path) => /^docs\/[^/]+$/.test(path))
+  const unwanted = /\]\(internals\/|\b(release|chart|Promhive)s?\s+(before\s+)?0\.\d/g
+  const found = guides
+    .filter((path) => !exempt.includes(path))
+    .flatMap((path) => Array.from(read(path).matchAll(unwanted), ([text]) => `${path}: ${text}`))
+
+  expect(found).toEqual([])
+})
+
 it('notices and the trial link to sections that exist', () => {
   expect(deadOf(Object.values(manualTopics))).toEqual([])
 })
@@ -85,13 +97,44 @@ it.each([
   { name: 'a question', query: 'how do I delete series?', page: 'deleting' },
   { name: 'a symptom', query: 'NATS is down', page: 'runbook' },
   { name: 'the beginning of a word', query: 'pushgat', page: 'pushgateway' },
-  { name: 'a wish', query: 'keep some metrics longer', page: 'retention' },
-  { name: 'an emergency', query: 'disk full', page: 'retention' },
+
   { name: 'a typo', query: 'opentelemtry', page: 'opentelemetry' },
 ])('the search understands $name', ({ query, page }) => {
   const hits = search(query, { hitsMax: 3, needsAllWords: true })
 
   expect(hits.map(({ target }) => target.split('#')[0])).toContain(page)
+})
+
+it.each([
+  { query: 'keep some metrics longer', target: 'retention' },
+  { query: 'disk full', target: 'storage#a-full-disk' },
+])('the first hit for "$query" is its guide', ({ query, target }) => {
+  expect(search(query, { hitsMax: 1, needsAllWords: true })).toMatchObject([{ target }])
+})
+
+const pagesFound = (query: string): string[] =>
+  search(query, { hitsMax: Infinity, needsAllWords: true }).map(({ target }) => target.split('#')[0])
+
+it('the search lists guides, then the reference, then internals, and not the changelog', () => {
+  const found = pagesFound('hive')
+  const positions = {
+    lastGuide: found.findLastIndex((name) => /^docs\/[^/]+$/.test(pages.get(name).path)),
+    firstReference: found.findIndex((name) => name.startsWith('reference/')),
+    lastReference: found.findLastIndex((name) => name.startsWith('reference/')),
+    firstInternals: found.findIndex((name) => name.startsWith('internals/')),
+  }
+
+  expect(positions.lastGuide).toBeGreaterThan(0)
+  expect(positions.firstReference).toBeGreaterThan(positions.lastGuide)
+  expect(positions.firstInternals).toBeGreaterThan(positions.lastReference)
+  expect(found).not.toContain('changelog')
+})
+
+it('the reference of a flag comes before guides that have only its words', () => {
+  const found = pagesFound('--web.page-title')
+
+  expect(found[0]).toMatch(/^reference\//)
+  expect(found.some((name) => !name.startsWith('reference/'))).toBe(true)
 })
 
 it.each(['', '([*\\', 'zzqqzzqq'])('the search finds nothing for "%s"', (query) => {

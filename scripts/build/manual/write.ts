@@ -2,7 +2,12 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { contentsPage, type ManualContents, type ManualSection } from '../../../protocols/http/manual.ts'
+import {
+  contentsPage,
+  type ManualContents,
+  type ManualPageKind,
+  type ManualSection,
+} from '../../../protocols/http/manual.ts'
 import { manifestOf } from '../licences.ts'
 import { contentsMarkdown, groupsOf, indexPath } from './contents.ts'
 import { collectPages, mergedPages, type Collected } from './pages.ts'
@@ -35,14 +40,22 @@ export function writeManual(root: string, target: string): void {
   writeJson('search.json', sectionsOf(pages))
 }
 
+/** What the search reads. The changelog is left out, because it mentions every topic and explains none. */
 export function sectionsOf(pages: Collected['pages']): ManualSection[] {
-  return [...pages].flatMap(([name, { path, page, texts }]) =>
+  const searched = [...pages].filter(([, { path }]) => path !== 'CHANGELOG.md')
+  return searched.flatMap(([name, { path, page, texts }]) =>
     page.headings.map(({ text, anchor, depth }) => ({
       target: depth === 1 ? name : `${name}#${anchor}`,
       title: page.title,
       heading: depth === 1 ? '' : text,
       text: (texts.get(anchor) ?? '').replace(/\s+/g, ' ').trim(),
-      isGuide: /^(docs\/(?!internals\/)|SECURITY)/.test(path),
+      kind: kindOf(path),
     })),
   )
+}
+
+function kindOf(path: string): ManualPageKind {
+  if (dirname(path) === 'docs' || path === 'SECURITY.md') return 'guide'
+  if (path === 'README.md' || /^(docs\/reference|examples|charts)\//.test(path)) return 'reference'
+  return 'internals'
 }

@@ -1,6 +1,6 @@
 // Searches the sections of the manual. The browser builds the index, which would be larger to download than the text.
 import MiniSearch, { type SearchOptions } from 'minisearch'
-import type { ManualSection } from '../../../../../protocols/http/manual.ts'
+import { manualPageKinds, type ManualSection } from '../../../../../protocols/http/manual.ts'
 
 export type Hit = Readonly<{
   /** The page and anchor, for `manualLink`. */
@@ -17,7 +17,9 @@ const excerptLength = 220
 const excerptLeadLength = 60
 
 /** Factors of a section's score. */
-const weights = { heading: 4, title: 2, verbatim: 3, notGuide: 0.3 }
+const weights = { heading: 4, title: 2, verbatim: 3 }
+/** A flag, a metric or a path. */
+const namePattern = /^(--\S+|\S*[_./]\S+)$/
 const fillerWords = new Set('a an and are can do does how i in is it my of the to what'.split(' '))
 
 const wordsOf = (text: string): string[] => text.match(/[\p{L}\p{N}]+/gu) ?? []
@@ -30,20 +32,18 @@ function termOf(word: string): string | null {
 
 export async function searchOf(sections: readonly ManualSection[]): Promise<Search> {
   const index = new MiniSearch({ fields: ['title', 'heading', 'text'], tokenize: wordsOf, processTerm: termOf })
+  // A page's title is the heading of its introduction, so that a search for the title leads to the top of the page
+  const documents = sections.map((section, id) => ({ ...section, heading: section.heading || section.title, id }))
   // In steps, because the user is typing meanwhile
-  const documents = sections.map((section, id) => ({ ...section, id }))
   await index.addAllAsync(documents, { chunkSize: 50 })
-  const lowerTexts = sections.map(({ heading, text }) => `${heading} ${text}`.toLowerCase())
+  const lowerTexts = documents.map(({ heading, text }) => `${heading} ${text}`.toLowerCase())
 
   return (typed, { hitsMax, needsAllWords }) => {
     const query = typed.trim().slice(0, queryLengthMax).toLowerCase()
-    // The names of flags and metrics consist of common words, so a section with the exact query ranks higher
-    const boosts = sections.map(
-      ({ isGuide }, id) => (isGuide ? 1 : weights.notGuide) * (lowerTexts[id]!.includes(query) ? weights.verbatim : 1),
-    )
+    const isVerbatim = lowerTexts.map((text) => text.includes(query))
     const options: SearchOptions = {
       boost: { heading: weights.heading, title: weights.title },
-      boostDocument: (id: number) => boosts[id]!,
+      boostDocument: (id: number) => (isVerbatim[id] ? weights.verbatim : 1),
       prefix: true,
       combineWith: 'AND',
     }
@@ -52,6 +52,12 @@ export async function searchOf(sections: readonly ManualSection[]): Promise<Sear
     let results = index.search(query, options)
     if (results.length === 0) results = index.search(query, { ...options, fuzzy: 0.2 })
     if (results.length === 0 && !needsAllWords) results = index.search(query, { ...options, combineWith: 'OR' })
+
+    // A name consists of common words, so a guide with only these words must not displace the name's reference
+    const isName = namePattern.test(query)
+    const lacksName = (id: number): number => Number(isName && !isVerbatim[id])
+    const kindRank = (id: number): number => manualPageKinds.indexOf(sections[id]!.kind)
+    results.sort((a, b) => lacksName(a.id) - lacksName(b.id) || kindRank(a.id) - kindRank(b.id) || b.score - a.score)
 
     return results.slice(0, hitsMax).map(({ id, terms }) => {
       const { target, title, heading, text } = sections[id as number]!
