@@ -51,6 +51,7 @@ const runbooks = {
   SitesNotProbed: '/manual?page=runbook-targets#sites-are-not-probed',
   MetricVanished: '/manual?page=runbook-server#a-metric-has-vanished',
 }
+const otherAnnotations = { CertificateExpiresSoon: { promhive_check_selectors: 'false' } }
 const missing = skipReason('promtool')
 
 it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
@@ -70,7 +71,16 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
       alertname,
       exp_alerts:
         alertname in summaries
-          ? [{ exp_labels, exp_annotations: { summary: summaries[alertname], runbook_url: runbooks[alertname] } }]
+          ? [
+              {
+                exp_labels,
+                exp_annotations: {
+                  summary: summaries[alertname],
+                  runbook_url: runbooks[alertname],
+                  ...otherAnnotations[alertname],
+                },
+              },
+            ]
           : [],
     })),
   }))
