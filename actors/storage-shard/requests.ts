@@ -206,14 +206,17 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     },
     lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
     samples(request, context) {
-      queried.exported(request.matchers)
+      if (request.isInternal !== true) queried.exported(request.matchers)
       return { body: samples(source(context), request, context) }
     },
     chunks(request, context) {
       queried.exported(request.matchers)
       return chunksOf(state, request, context)
     },
-    exemplars: (request, { shards }) => ({ body: exemplars(state, request, shards) }),
+    exemplars(request, { shards }) {
+      queried.listed(request)
+      return { body: exemplars(state, request, shards) }
+    },
   }
 }
 

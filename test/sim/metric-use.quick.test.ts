@@ -107,8 +107,9 @@ async function server(metrics, { workers = 1, rules = [], shown = [], endpoints 
     federate: (text) => read(operations.latest, selection(text)),
     federateAll: (texts) =>
       read(operations.latest, { ...selection('a'), matchers: texts.map((text) => language.selector(text)) }),
-    readRemotely: (text) =>
-      read(operations.samples, { ...selection(text), matchers: language.selector(text), samplesMax: 9 }),
+    readRemotely: (text, options = {}) =>
+      read(operations.samples, { ...selection(text), matchers: language.selector(text), samplesMax: 9, ...options }),
+    readExemplars: (text) => read(operations.exemplars, selection(text)),
     listValues: (text) => read(operations.labelValues, { ...selection(text), name: 'job' }),
     wait: (ms) => world.clock.advance(ms),
     report: () => world.run(reports().unused(new Cancel())),
@@ -125,7 +126,7 @@ describe('unused metrics', () => {
   it.each([1, 2])('every kind of read counts, also after a restart, with %i workers', async (workers) => {
     const used = ['queried', 'by_pattern', 'b/federated', 'read_remotely', 'listed', 'in_rule', 'on_board']
     const rules = [
-      { kind: 'alert', name: 'Slow', expr: 'rate({__name__=~"in_r.*"}[5m]) > 1' },
+      { kind: 'alert', name: 'Slow', expr: 'rate({__name__=~"in_r.*"}[5m]) > 1', labels: [], annotations: [] },
       { kind: 'record', name: 'all:count', expr: 'count({__name__=~".+"})' },
     ]
     const one = await server([...used, 'idle', 'all:count'], { workers, rules, shown: ['on_board'] })
@@ -143,6 +144,18 @@ describe('unused metrics', () => {
     expect(await one.use('in_rule')).toMatchObject({ rules: ['Slow'], queriedMs: null, isUnused: false })
     expect(await one.use('all:count')).toMatchObject({ isGenerated: true, isUnused: true })
     expect((await one.use('queried')).queriedMs).toBeGreaterThanOrEqual(startMs)
+  })
+
+  it('counts exemplars, templates of alerts and classic names of histograms, but no internal read', async () => {
+    const annotations = ['host', '{{ printf "host_info{a=%q}" $labels.a | query }}', 'text', '{{ $value }} are idle']
+    const rules = [{ kind: 'alert', name: 'Down', expr: 'up == 0', labels: [], annotations }]
+    const one = await server(['traced', 'host_info', 'native', 'idle'], { rules })
+    await one.readExemplars('traced')
+    await one.query('histogram_quantile(0.5, native_bucket)')
+    await one.readRemotely('{__name__=~".+"}', { isInternal: true })
+    await one.observe(7)
+    expect(await one.unused()).toEqual(['idle'])
+    expect((await one.use('host_info')).rules).toEqual(['Down'])
   })
 
   it('needs a week for each metric, in which neither a freeze nor a downtime counts', async () => {

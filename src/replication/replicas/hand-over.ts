@@ -75,7 +75,7 @@ export async function handOver(
   try {
     for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += readRangeMs) {
       const times = { startMs, endMs: startMs + readRangeMs - 1 }
-      const query = { matchers: everything, ...times, samplesMax: Infinity }
+      const query = { matchers: everything, ...times, samplesMax: Infinity, isInternal: true }
       const series = (await workers.requestAbout([shard], operations.samples, query)).flat()
       if (series.length === 0) continue
 

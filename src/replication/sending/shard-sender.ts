@@ -385,7 +385,7 @@ export class ShardSender {
    */
   async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
     const { shard, membership, workers } = this.#deps
-    const range = { matchers: allSeries, startMs, endMs, samplesMax: Infinity }
+    const range = { matchers: allSeries, startMs, endMs, samplesMax: Infinity, isInternal: true }
     const own = await workers.requestAbout([shard], operations.samples, range)
     // In a split, the replica drops the child's series before the table lists the child. In between, neither shard's
     // read would return those series.

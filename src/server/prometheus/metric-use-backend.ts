@@ -2,12 +2,12 @@
 // as used.
 import type { MetricUseRow } from '../../../protocols/bus/metric-use.ts'
 import type { MetricUseData, UnusedMetric, UnusedMetricsData } from '../../../protocols/http/cardinality-responses.ts'
-import type { RuleGroup } from '../../alerting/rules/options.ts'
+import type { RuleGroup, RuleOptions } from '../../alerting/rules/options.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import { compareText, metricNameLabel } from '../../core/model/labels.ts'
-import { equals } from '../../core/model/matcher.ts'
+import { equals, type Matcher } from '../../core/model/matcher.ts'
 import { compileMatchers } from '../../core/model/matching.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { forwarding } from '../../storage/metric-use/forwarding.ts'
@@ -132,13 +132,13 @@ export class MetricUseReports {
 
   /** Returns a function that lists the names of the rules that read a metric. */
   #ruleReaders(): (metric: string) => string[] {
-    const selectors = this.#rules().flatMap(({ name: rule, expr }) =>
-      this.#deps.language
-        .selectorsOf(expr)
+    const selectors = this.#rules().flatMap((rule) =>
+      [...this.#deps.language.selectorsOf(rule.expr), ...templateSelectors(rule)]
         .filter(namesMetrics)
         .map((selector) => {
           const ofName = selector.filter(({ name }) => name === metricNameLabel)
-          return { rule, metric: ofName.find(({ kind }) => kind === '=')?.value, matchers: compileMatchers(ofName) }
+          const metric = ofName.find(({ kind }) => kind === '=')?.value
+          return { rule: rule.name, metric, matchers: compileMatchers(ofName) }
         }),
     )
     // There can be thousands of both rules and metrics, but few patterns
@@ -166,6 +166,18 @@ export class MetricUseReports {
 }
 
 const namesOf = ({ rows }: Family): string[] => rows.map(({ name }) => name)
+
+/**
+ * The templates of an alert run their queries only while it is active, which may not happen for years. They often
+ * compose the query from parts, so each word of such a template is taken for the name of a metric.
+ */
+function templateSelectors(rule: RuleOptions): Matcher[][] {
+  if (rule.kind !== 'alert') return []
+  const words = [...rule.labels, ...rule.annotations]
+    .filter((text) => text.includes('{{') && /\bquery\b/.test(text))
+    .flatMap((text) => text.match(/[\w:]+/g) ?? [])
+  return Array.from(new Set(words), (word) => [equals(metricNameLabel, word)])
+}
 
 /** Three days let a user look on Monday at what happened on Friday. */
 function shortDaysWithin(retentionMs: number | null): number | null {

@@ -35,7 +35,8 @@ export function usageReports(deps: StorageBackendDependencies, series: SeriesBac
   }
 
   const hasSeries: UsageDependencies['hasSeries'] = async (matchers, signal) => {
-    const query = { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 1, skipsBucket: true }
+    const allTimes = { startMs: minTimeMs, endMs: maxTimeMs }
+    const query = { matchers: [matchers], ...allTimes, limit: 1, skipsBucket: true, isCheck: true }
     try {
       const { values, warnings } = await reserving(signal, (reservation) => series.labelNames(query, reservation))
       // The series may be among those that cannot be read now

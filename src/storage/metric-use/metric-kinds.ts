@@ -2,6 +2,9 @@
 
 const partSuffix = /_(bucket|count|sum|created|gcount|gsum)$/
 
+/** The name of the histogram or summary, if the metric is a part of one. */
+export const withoutPartSuffix = (name: string): string => name.replace(partSuffix, '')
+
 /**
  * Groups the metrics that belong to one histogram or summary, by its name. Every other metric is a group of its own.
  * A lone `…_count` or `…_sum` is an ordinary gauge.
@@ -10,7 +13,7 @@ export function familiesOf<T extends Readonly<{ name: string }>>(metrics: readon
   const names = new Set(metrics.map(({ name }) => name))
   const has = (base: string, suffix: string): boolean => names.has(`${base}_${suffix}`)
   return Map.groupBy(metrics, ({ name }) => {
-    const base = name.replace(partSuffix, '')
+    const base = withoutPartSuffix(name)
     return has(base, 'bucket') || (has(base, 'count') && has(base, 'sum')) ? base : name
   })
 }

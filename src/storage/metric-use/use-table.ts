@@ -4,6 +4,7 @@ import type { MetricUseRow } from '../../../protocols/bus/metric-use.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { compileMatchers } from '../../core/model/matching.ts'
 import type { RecentUse } from '../shards/shared/usage-operations.ts'
+import { withoutPartSuffix } from './metric-kinds.ts'
 
 const dayMs = 86_400_000
 /** A metric that nobody has read counts as unused after this time. */
@@ -63,7 +64,8 @@ export class UseTable {
       row.lastUse = { atMs: row.lastUse?.idleMs === 0 ? Math.max(atMs, row.lastUse.atMs) : atMs, idleMs: 0 }
     }
     for (const { name, atMs } of names) {
-      const row = this.#rows.get(name)
+      // A feature flag lets queries read a native histogram by the names of classic series
+      const row = this.#rows.get(name) ?? this.#rows.get(withoutPartSuffix(name))
       if (row !== undefined) use(row, atMs)
     }
     for (const { matchers, atMs } of patterns) {

@@ -42,6 +42,14 @@ it('keeps start times in the log, after a replica has diverged', async () => {
   expect(batches.map(startsOf)).toEqual([[[0, 5], [7]]])
 })
 
+it('does not make all metrics count as used', async () => {
+  const requests = []
+  const requestAbout = async (_shards, _operation, request) => (requests.push(request), [])
+  const workers = { modulusOf: () => 1, requestOwner: async () => span, requestAbout }
+  await handOver({ workers, holders, appender: {}, clock: simulatedClock(nowMs) }, 0, 0, () => true)
+  expect(requests.filter((request) => 'matchers' in request)).toMatchObject([{ isInternal: true }])
+})
+
 it('keeps start times in remote write, after a log was lost', async () => {
   const stored = { since: async () => span, samples: async () => series, base: () => null, ageMsMax: 1e9 }
   const [{ bytes }] = await Array.fromAsync(storedRecords(stored, 1, 2 ** 32, 1))

@@ -91,7 +91,8 @@ export async function matchingSamples(
   for (const deletion of deletions) {
     const { matchers, startMs, endMs } = deletion
     try {
-      const series = await holders.requestAll(operations.samples, { matchers, startMs, endMs, samplesMax: 1 })
+      const request = { matchers, startMs, endMs, samplesMax: 1, isInternal: true }
+      const series = await holders.requestAll(operations.samples, request)
       if (series.flat().some(({ times }) => times.length > 0)) matching.push(deletion)
     } catch (thrown) {
       // Usually TOO_LARGE, which ends the search at the second sample

@@ -77,7 +77,12 @@ export type LatestResponse = Readonly<{
 export type FederationRequest = SelectRequest & Readonly<{ format: FederationFormat }>
 export type RangeRequest = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
 /** The request fails with TOO_LARGE if more than `samplesMax` samples match. Infinity means no limit. */
-export type SamplesRequest = RangeRequest & Readonly<{ samplesMax: number }>
+export type SamplesRequest = RangeRequest &
+  Readonly<{
+    samplesMax: number
+    /** Set when the server reads for itself, such as to rebuild a log. The metrics then do not count as used. */
+    isInternal?: boolean
+  }>
 export type SeriesColumns = Readonly<{
   labels: Labels
   times: Float64Array

@@ -85,7 +85,7 @@ export class QueriedMetrics {
     if (namesMetrics(matchers)) this.exported(matchers)
   }
 
-  /** The variables of dashboards need a metric although they read only its labels. */
+  /** Dashboards also need a metric of which they read only labels, for a variable, or exemplars. */
   listed({ matchers, isCheck }: Pick<SelectRequest, 'matchers' | 'isCheck'>): void {
     if (isCheck !== true) for (const selector of matchers) this.queried(selector)
   }

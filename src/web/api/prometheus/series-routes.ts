@@ -51,6 +51,8 @@ export type SeriesQuery = Scoped &
     bucket?: BucketParameters
     /** Set by callers that need only the present series. */
     skipsBucket?: boolean
+    /** Set when the server checks a selector of its own rules. The metrics then do not count as used. */
+    isCheck?: boolean
   }>
 
 /** A request for label names, for values of the label `name`, or for label sets. */
