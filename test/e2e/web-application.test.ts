@@ -565,6 +565,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     )
     await page.getByText('2 series').first().waitFor()
     await page.getByText('No series').nth(1).waitFor()
+    await page.getByText('a refresh evaluates only the steps that are new').waitFor()
     await page.goto(`${server.url}/explore?search=hostile`)
     await page.getByRole('link', { name: 'hostile' }).click()
     await page.getByText('avg (hostile)').waitFor()
