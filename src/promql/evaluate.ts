@@ -213,6 +213,11 @@ export class Evaluation {
     return { seriesTouched: this.#seriesTouched, samplesRead: Math.round(this.#samplesRead) }
   }
 
+  /** The merged results of all leaves, for a caller that does not evaluate the root. */
+  get leafResults(): LeafResult[] {
+    return Array.from(this.#leafResults.values(), ({ result }) => result)
+  }
+
   result(): QueryResult {
     return finishSteps(this.resultSteps())
   }

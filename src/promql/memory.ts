@@ -25,11 +25,15 @@ export class LiveMemory {
     if (this.#isNew(series)) this.bytes += listBytes(series, rawSeriesBytes)
   }
 
-  addLeaf({ vector, kept, parts, raw, pushdown }: LeafResult): void {
+  addLeaf({ vector, kept, parts, raw, profiles, pushdown }: LeafResult): void {
     for (const { byteLength } of pushdown?.fingerprints ?? []) this.bytes += byteLength
     for (const one of [vector, ...kept]) if (one !== null) this.addVector(one)
     for (const part of parts) if (part !== null) this.#addPart(part)
     if (raw !== null) this.addRaw(raw)
+    for (const { levels, labels } of profiles ?? []) {
+      this.addColumns(levels)
+      this.#addLabels(labels)
+    }
   }
 
   #addPart({ labels, state, sum, rest, count, mean, histograms }: PartialAggregate): void {

@@ -4,6 +4,7 @@ import type { Histogram } from '../../core/model/histogram.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { PartialAggregate } from '../aggregation.ts'
 import type { Annotation } from '../annotations.ts'
+import type { Profiles } from '../changes/profiles.ts'
 import type { Vector } from '../vector.ts'
 
 /** One series of a range vector. Floats and histograms are separate, and both sorted by time. */
@@ -37,6 +38,8 @@ export type LeafResult = {
   kept: (Vector | null)[]
   /** The samples themselves, if the leaf is a range selector without a function. */
   raw: RawSeries[] | null
+  /** In place of `raw` if the leaf has a `comparison`: an entry for each source. */
+  profiles?: readonly Profiles[]
   annotations: readonly Annotation[]
   stats: LeafStats
   /** Set if the leaf has stopped because its rows are mostly empty (sparsity.ts). The result then has no series. */

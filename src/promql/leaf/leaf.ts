@@ -23,6 +23,8 @@ import { Accumulator, Grouping, type AccumulatedOp } from '../aggregation.ts'
 import { Annotations } from '../annotations.ts'
 import type { PromqlFeatures, Span } from '../ast.ts'
 import { Budget, executionError } from '../budget.ts'
+import type { Comparison } from '../changes/comparison.ts'
+import { profileSteps } from '../changes/profiles.ts'
 import { interpolatedHistogram } from '../functions/range-histograms.ts'
 import { removeStale, splitHistograms } from '../functions/sample-kinds.ts'
 import { RangeRunner, type RangeCall, type WindowTimes } from '../functions/range.ts'
@@ -101,6 +103,8 @@ export type Leaf = Readonly<{
   isSurvey?: boolean
   /** Whether the storage adds `coverage` to the result, which shows the steps that may lack samples (windows.ts). */
   notesCoverage?: boolean
+  /** Makes a raw leaf return `profiles`, for "what changed". Nodes before 0.9 ignore it, and return the samples. */
+  comparison?: Comparison
   /** Position of the selector in the query. */
   span: Span
 }>
@@ -160,6 +164,11 @@ export function* leafSteps(
   }
 
   const samplesBefore = budget.current
+  const finish = (): LeafResult => {
+    stats.peak = budget.peak
+    budget.give(budget.current - samplesBefore)
+    return close()
+  }
   stats.series = set.length
   budget.checkSeries(set.length)
   if (leaf.isSurvey === true) {
@@ -175,6 +184,12 @@ export function* leafSteps(
   // Estimate a large result before building it: it may be sparse, or need more memory
   const seriesToRead = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   reserve(set.length * selectedSeriesBytes)
+  if (leaf.comparison !== undefined) {
+    result.profiles = [yield* profileSteps(set, leaf.comparison, stats.read, budget)]
+    stats.samples.set(stats.read)
+    return finish()
+  }
+
   // Probes skip series, which a sequential set does not allow
   const isEstimated = seriesToRead === set.length && mayBeLarge(leaf, seriesToRead) && !isSequential(set)
   const estimate = isEstimated ? yield* estimateSteps(set, probeRunner(leaf, budget)) : null
@@ -210,9 +225,7 @@ export function* leafSteps(
 
   // A cost estimate extrapolates from the series that were read
   if (seriesToRead < set.length) for (let k = 0; k < steps; k++) result.stats.read[k]! *= set.length / seriesToRead
-  stats.peak = budget.peak
-  budget.give(budget.current - samplesBefore)
-  return close()
+  return finish()
 }
 
 /**

@@ -26,6 +26,7 @@ export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], bud
   const merged: LeafResult = { vector: null, parts: [], kept: [], raw: null, annotations: annotations.entries, stats }
   if (leaf.work.kind === 'raw') {
     merged.raw = results.flatMap((result) => result.raw ?? [])
+    if (leaf.comparison !== undefined) merged.profiles = results.flatMap((result) => result.profiles ?? [])
     return merged
   }
   if (leaf.wantsVector)

@@ -30,6 +30,7 @@ export function clearSteps(result: LeafResult, marked: Uint8Array): void {
   clear(result.stats.samples, 1)
   clear(result.stats.read, 1)
   if (result.raw !== null && marked[0] === 1) result.raw = []
+  if (result.profiles !== undefined && marked[0] === 1) result.profiles = []
   for (const part of result.parts) if (part !== null) clear(part.state, part.labels.length)
   for (const vector of [result.vector, ...result.kept]) {
     if (vector === null) continue

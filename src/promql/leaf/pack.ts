@@ -29,6 +29,7 @@ export function packLeafResult(result: LeafResult): { message: PackedLeafResult;
       vector: trimmed(result.vector),
       parts: result.parts.map((part) => (part === null ? null : without(part))),
       kept: result.kept.map(trimmed),
+      ...(result.profiles && { profiles: result.profiles.map(without) }),
     },
     labels,
   }
@@ -50,6 +51,7 @@ export function columnBuffers(results: readonly PackedLeafResult[]): ArrayBuffer
     for (const part of result.parts)
       if (part !== null) give(part.state, part.sum, part.rest, part.count, part.mean, part.dropNames)
     for (const fingerprints of result.pushdown?.fingerprints ?? []) give(fingerprints)
+    for (const { levels } of result.profiles ?? []) give(levels)
     for (const series of result.raw ?? []) give(series.times, series.values, series.histogramTimes)
   }
   return [...buffers]
@@ -74,5 +76,6 @@ export function unpackLeafResult({ result, labels }: PackedLeafResult): LeafResu
     vector: withLabels(result.vector),
     parts: result.parts.map(withLabels),
     kept: result.kept.map(withLabels),
+    ...(result.profiles && { profiles: result.profiles.map(withLabels) }),
   }
 }

@@ -35,6 +35,7 @@ export function labelledQueries(backend: QueryBackend, external: ExternalLabels)
     queryRange: (query, signal) => backend.queryRange(labelled(query), signal),
     cost: (query, range, signal) => backend.cost(labelled(query), range, signal),
     explain: (query, range, signal) => backend.explain(labelled(query), range, signal),
+    changes: (query, signal) => backend.changes(labelled(query), signal),
   }
 }
 

@@ -6,6 +6,7 @@ import type { QueryBackend, Scoped } from '../../web/api/prometheus/query-routes
 import type { SeriesBackend } from '../../web/api/prometheus/series-routes.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { withoutExternalLabels } from '../../promql/external-labels.ts'
+import { changesQuery } from '../../storage/query/changes-query.ts'
 import type { QueryService } from '../../storage/query/query-service.ts'
 import type { Loaded } from './configuration.ts'
 import { labelledQueries, labelledLists } from './labelled-backend.ts'
@@ -47,6 +48,7 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     queryRange: (query, signal) => deps.queries().range(query, signal),
     cost: (query, range, signal) => deps.queries().cost(query, range, signal),
     explain: (query, range, signal) => deps.queries().explain(query, range, signal),
+    changes: (query, signal) => deps.queries().instant({ ...query, ...changesQuery(query) }, signal),
     exemplars: (query, signal) => selectExemplars(queryable(), query, signal),
     known: () => deps.queries().running.list(deps.clock.nowMs()),
     stop: (id) => deps.queries().running.stop(id),

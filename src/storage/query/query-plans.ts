@@ -9,6 +9,7 @@ import { movedPlan } from '../../promql/plan/move.ts'
 import type { Plan } from '../../promql/plan/node.ts'
 import { plan } from '../../promql/plan/plan.ts'
 import type { QueryRequest } from '../shards/shared/query-protocol.ts'
+import { changesPlan } from './changes-query.ts'
 
 const trees = new Map<string, Expr>()
 /** By query. A plan is valid for requests with the same `options`. */
@@ -17,6 +18,9 @@ const bytesPerCharacter = { tree: 30, plan: 40 }
 
 /** @param poll throws to end the planning. @param slices see `PlanOptions`. */
 export function planOf(request: QueryRequest, poll: () => void, slices = 1): Plan {
+  const { ranking, ...plain } = request
+  if (ranking !== undefined) return changesPlan(ranking, (query) => planOf({ ...plain, query }, poll))
+
   const { query, promql, external, scope, lookbackMs, plainLeaves } = request
   // Rules request the form `vector`. Their cached plan only has to be moved to the new evaluation time
   const options = request.form === 'vector' ? JSON.stringify([promql, external, scope, lookbackMs, plainLeaves]) : null

@@ -121,6 +121,7 @@ export type QueryInput = Readonly<{
   scope?: readonly Matcher[]
   /** External labels that the server's own series appear to have. */
   external?: QueryRequest['external']
+  ranking?: QueryRequest['ranking']
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
 
@@ -325,6 +326,7 @@ export class QueryService {
       query: input.query,
       scope: input.scope,
       external: input.external,
+      ranking: input.ranking,
       startMs: range.startMs,
       endMs: range.endMs,
       stepMs: range.stepMs,
@@ -663,7 +665,8 @@ function isOfClient(origin: QueryOrigin | null): boolean {
 }
 
 /** What the error suggests if a query needs too much memory. */
-function adviceFor({ stepMs }: QueryRequest): string {
+function adviceFor({ stepMs, ranking }: QueryRequest): string {
+  if (ranking !== undefined) return 'narrow match[], lower the limit'
   const fewer = 'select fewer series, aggregate them (for example with sum by)'
   return stepMs === 0 ? `${fewer}, shorten the ranges` : `${fewer}, use a larger step or a shorter range`
 }

@@ -14,6 +14,7 @@
 // A range query that was asked before evaluates only its newest steps, and starts again if that proves to be too few
 // (reuse/query-reuse.ts).
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../shards/worker/state.ts'
+import type { Changes } from '../../../protocols/http/changes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { MemoryAccount } from '../../core/base/query-memory/account.ts'
 import { copiedBytes } from '../../core/base/query-memory/estimate.ts'
@@ -65,6 +66,7 @@ import type {
   StageResponse,
   VectorResponse,
 } from '../shards/shared/query-protocol.ts'
+import { changesJsonSteps, changesSteps } from './changes-query.ts'
 import { Explanation } from './explanation.ts'
 import { writeCost, writeStats } from './stats-json.ts'
 import { ResponseWriter } from './response-writer.ts'
@@ -154,8 +156,8 @@ function* stageSteps(
     for (const [i, leaf] of leaves.entries()) {
       // `starts` has the first leaf of each query in a batch, and each query has its own limits
       if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
-      // Record which metrics are in use
-      queried.queried(leaf.matchers)
+      // Record which metrics are in use. A search for changes reads them whether they are of use or not
+      if (leaf.comparison === undefined) queried.queried(leaf.matchers)
       // Series of other servers come with the request: as chunks in `flat`, or as samples in `remote`
       const elsewhere = flat?.[i]?.map((series) => flatPart(series, total, isMeant)) ?? []
       if (remote?.[i]?.length) elsewhere.push(remotePart(remote[i], total, isMeant))
@@ -315,7 +317,7 @@ export function queryRequests(state: WorkerState, keptSteps: StepCache): Handler
     const changes = reuse?.changesRequest
     const endRead = changes && state.changes.beginRead(scope, changes.since)
     const source = storedSeries(state, { view, shards: scope.shards, hints: scope.hints })
-    for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
+    for (const { leaf } of planned.leaves) if (leaf.comparison === undefined) queried.queried(leaf.matchers)
     if (request.form === 'cost') {
       const { evaluation } = query
       for (const [i, leaf] of sampledLeaves(planned).entries())
@@ -332,7 +334,7 @@ export function queryRequests(state: WorkerState, keptSteps: StepCache): Handler
         ),
       )
 
-    let result: QueryResult | null = null
+    let result: QueryResult | Changes | null = null
     while (result === null) {
       throwIfSamplesLost()
       // Null unless a leaf has stopped at sparse series
@@ -499,7 +501,7 @@ function* nextSteps(queries: readonly QueryState[], sampled: readonly Leaf[]): S
 }
 
 /** The query's `own` leaves for the next stage. If it needs no more, its result. */
-function* stageOf(query: QueryState): Steps<Readonly<{ own: readonly Leaf[]; result: QueryResult | null }>> {
+function* stageOf(query: QueryState): Steps<Readonly<{ own: readonly Leaf[]; result: QueryResult | Changes | null }>> {
   for (;;) {
     const own = query.stoppedSparsity === null ? yield* query.schedule!.nextSteps() : surveyLeaves(query.planned)
     if (own.length > 0) return { own, result: null }
@@ -509,8 +511,10 @@ function* stageOf(query: QueryState): Steps<Readonly<{ own: readonly Leaf[]; res
 }
 
 /** Evaluates the rest of a query whose leaves have been provided. Null if it has started again, with more steps. */
-function* resultSteps(query: QueryState): Steps<QueryResult | null> {
+function* resultSteps(query: QueryState): Steps<QueryResult | Changes | null> {
   const { evaluation, reuse, budget } = query
+  const { ranking } = query.request
+  if (ranking !== undefined) return yield* changesSteps(query.request, ranking, evaluation.leafResults, budget)
   if (reuse === null) return yield* evaluation.resultSteps()
   const result = yield* reuse.resultSteps(evaluation, budget)
   if (result === null)
@@ -583,7 +587,9 @@ function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { s
 }
 
 /** Returns the response to a query, or the first piece of it. */
-function* responseSteps(query: QueryState, whole: QueryResult): Steps<WorkerResponse<FinalResponse>> {
+function* responseSteps(query: QueryState, whole: QueryResult | Changes): Steps<WorkerResponse<FinalResponse>> {
+  if ('compared' in whole) return yield* rankingResponseSteps(query, whole)
+
   const { request, timing, memory, pages, context, reuse } = query
   const result = { ...whole, value: withoutSteps(labelledSamples(whole.value, query), query.hidden) }
   timing.evaluatedMs = context.monotonicMs()
@@ -624,6 +630,21 @@ function* responseSteps(query: QueryState, whole: QueryResult): Steps<WorkerResp
   const piece = yield* pieceSteps(query)
   const body = { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples }
   return { ...piece, body: reuse === null ? body : { ...body, reuse: reuse.outcome } }
+}
+
+/** The response to "what changed", which is not streamed. */
+function* rankingResponseSteps(query: QueryState, changes: Changes): Steps<WorkerResponse<FinalResponse>> {
+  const { evaluation, budget, timing, memory, pages, context } = query
+  const { seriesTouched: series, samplesRead: read } = evaluation.cost
+  const samples = { total: read, read, peak: budget.peak, series, perStep: null }
+  const prepareMs = timing.preparedMs - timing.startedMs
+  const evalMs = context.monotonicMs() - timing.preparedMs
+
+  const isStreamed = false
+  query.writer = new ResponseWriter(pages, budget, memory, isStreamed, (out) => changesJsonSteps(changes, out, budget))
+  const piece = yield* pieceSteps(query)
+  const body = { ...piece.body, truncated: false, warnings: [], infos: [], prepareMs, evalMs, sortMs: 0, samples }
+  return { ...piece, body }
 }
 
 /** The response to the query of a rule. */

@@ -271,11 +271,12 @@ async function runPass(
 }
 
 /** Counts all forms of a result: series, those that topk keeps, non-empty cells of aggregates, and raw samples. */
-function samplesIn({ vector, kept, parts, raw }: LeafResult): number {
+function samplesIn({ vector, kept, parts, raw, profiles }: LeafResult): number {
   let samples = 0
   for (const one of [vector, ...kept]) if (one !== null) samples += vectorSamples(one)
   for (const part of parts) if (part !== null) samples += part.state.reduce((sum, state) => sum + Math.sign(state), 0)
   for (const series of raw ?? []) samples += series.times.length + series.histograms.length
+  for (const { levels } of profiles ?? []) samples += levels.length
   return samples
 }
 

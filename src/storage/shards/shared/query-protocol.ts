@@ -8,6 +8,7 @@ import type { Histogram } from '../../../core/model/histogram.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
+import type { Comparison } from '../../../promql/changes/comparison.ts'
 import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../../promql/engine.ts'
 import type { Isolation } from './isolation.ts'
 import type { ChangesRequest, ReadReport, ReuseOutcome } from './reuse-protocol.ts'
@@ -20,6 +21,8 @@ export type QueryRequest = Readonly<{
    * stages.
    */
   batch?: readonly string[]
+  /** With the form `json`: the response is a ranking of changes. `query` is then only for logs and lists. */
+  ranking?: RankingRequest | undefined
   startMs: number
   endMs: number
   /** 0 for an instant query. */
@@ -68,6 +71,14 @@ export type QueryRequest = Readonly<{
   reuseKey?: string
   /** The unfinished appends, which the query must not see. */
   isolation?: Isolation
+}>
+
+/** A request for "what changed" (changes-query.ts). Without selectors, all series are compared. */
+export type RankingRequest = Readonly<{
+  selectors: readonly (readonly Matcher[])[]
+  comparison: Comparison
+  /** Whether similar series take one entry. */
+  isGrouped: boolean
 }>
 
 /** How the history in object storage is read. */

@@ -19,6 +19,7 @@ import { dashboardEditRoutes } from './dashboards/edit-routes.ts'
 import { dashboardRoutes } from './dashboards/read-routes.ts'
 import { federateRoute, federationCounters } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
+import { changesRoute } from './rules/changes-route.ts'
 import { diagnosisRoute } from './rules/diagnosis-route.ts'
 import { incidentRoutes } from './rules/incident-routes.ts'
 import { manageRoutes } from './manage-routes.ts'
@@ -237,7 +238,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     featureRoute(edge),
     ...(edge.backend.cluster === null ? [] : clusterRoutes(edge, edge.backend.cluster)),
     ...scoped(applicationRoutes),
-    ...scoped((scopedEdge) => [queryPlanRoute(scopedEdge)]),
+    ...scoped((scopedEdge) => [queryPlanRoute(scopedEdge), changesRoute(scopedEdge)]),
     ...scoped(backtestRoutes),
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),

@@ -99,6 +99,16 @@ export type InstantQuery = QueryOptions & Readonly<{ timeMs: number }>
 /** `asColumns` returns values without their times, see src/promql/result-json.ts. */
 export type RangeQuery = QueryOptions & Readonly<{ startMs: number; endMs: number; stepMs: number; asColumns: boolean }>
 
+/** Compares a range with the `baselineMs` before it. Without selectors, it compares all series. */
+export type ChangesQuery = QueryOptions &
+  Readonly<{
+    selectors: readonly (readonly Matcher[])[]
+    startMs: number
+    endMs: number
+    baselineMs: number
+    isGrouped: boolean
+  }>
+
 /**
  * The result as the storage worker wrote it. `data` is the JSON of the response's field `data`, in parts that are sent
  * unchanged. The parts may be in the worker's shared memory, so `releasePages` must be called when they have been sent
@@ -132,6 +142,8 @@ export interface QueryBackend {
     range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
     signal: Cancellation,
   ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>>
+  /** The data is `Changes` (protocols/http/changes.ts). The text of the query is not used. */
+  changes(query: ChangesQuery, signal: Cancellation): Promise<QueryResponse>
   exemplars(
     query: Scoped &
       Readonly<{
@@ -477,7 +489,7 @@ function stepOf(form: Form): number {
   }
 }
 
-async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Promise<QueryOptions> {
+export async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Promise<QueryOptions> {
   const { form } = request
   const timeoutMs = durationOr(form, 'timeout')
   if (timeoutMs !== null && timeoutMs <= 0) {

@@ -81,6 +81,7 @@ function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): Query
     queryRange: (query, signal) => queries.queryRange({ ...keepingApart(query, scope), scope }, signal),
     cost: (query, range, signal) => queries.cost({ ...keepingApart(query, scope), scope }, range, signal),
     explain: (query, range, signal) => queries.explain({ ...keepingApart(query, scope), scope }, range, signal),
+    changes: (query, signal) => queries.changes({ ...keepingApart(query, scope), scope }, signal),
     exemplars: (query, signal) => queries.exemplars({ ...query, scope }, signal),
     known: closed,
     stop: closed,

@@ -2,7 +2,7 @@
 //
 // The OpenAPI document and docs/reference/api.md are generated from these topics. `needs` is a flag that a path
 // requires, `data` is JSON in the envelope of /api/v1, and `typeNamed` refers to a type in protocols/http/.
-import { integer, listOf, ref, text } from '../openapi-schemas.ts'
+import { flag, integer, listOf, ref, text } from '../openapi-schemas.ts'
 import {
   adminApi,
   anyOf,
@@ -21,9 +21,26 @@ const queryTime = optional('time', 'When to evaluate it. Default: now.', time)
 
 export const queries: ApiTopic = {
   title: 'Queries',
-  description: 'Find out why a query is empty or slow.',
+  description: 'Find out what has changed, and why a query is empty or slow.',
   guide: 'web.md',
   operations: [
+    {
+      methods: ['GET', 'POST'],
+      path: '/api/promhive/changes',
+      right: 'read',
+      summary: 'Find what changed',
+      description:
+        'Ranks the series that behaved differently in a range than before it. It has the limits and the timeout of a query.',
+      parameters: [
+        required('start', 'Start of the range.', time),
+        required('end', 'End of the range.', time),
+        optional('baseline', 'The duration before `start` to compare with. Default: twice the range, at least `30m`.'),
+        optional('match[]', 'Selectors of the series to compare. Default: all series.', listOf(text)),
+        optional('limit', 'The most entries; 0 for no limit. Default: 100.', integer),
+        optional('group', 'Whether similar series take one entry. Default: false.', flag),
+      ],
+      response: data(typeNamed('Changes')),
+    },
     {
       methods: ['GET', 'POST'],
       path: '/api/promhive/diagnosis',

@@ -1,0 +1,43 @@
+// Groups similar changes, so that 64 CPUs or the series of a replaced pod take one row. Changes are similar if they
+// have the same job and metric, and go in the same direction.
+import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
+import type { Change } from './ranking.ts'
+
+/** If more metrics of a job began or ended, whole targets did. They are then one group. */
+const metricsApartMax = 3
+
+/** Takes changes with the highest score first, and keeps that order among the groups and within them. */
+export function groupsOf(changes: readonly Change[]): Change[][] {
+  const trendOfJob = (change: Change): string => `${trendOf(change)} ${labelValue(change.labels, 'job')}`
+
+  const metricsByTrend = new Map<string, Set<string>>()
+  for (const change of changes) {
+    if (change.presence === 'continued') continue
+    const key = trendOfJob(change)
+    metricsByTrend.set(key, (metricsByTrend.get(key) ?? new Set<string>()).add(metricName(change.labels)))
+  }
+
+  const groups = Map.groupBy(changes, (change) => {
+    const key = trendOfJob(change)
+    const isOfWholeTarget = (metricsByTrend.get(key)?.size ?? 0) > metricsApartMax
+    return JSON.stringify(isOfWholeTarget ? [key] : [key, metricName(change.labels), change.quantity])
+  })
+  return [...groups.values()]
+}
+
+/** The labels that all changes of a group have. */
+export function commonLabels(group: readonly Change[]): Labels {
+  const { labels } = group[0]!
+  const common: string[] = []
+  for (let i = 0; i < labels.length; i += 2) {
+    const name = labels[i]!
+    const value = labels[i + 1]!
+    if (group.every((change) => labelValue(change.labels, name) === value)) common.push(name, value)
+  }
+  return common
+}
+
+function trendOf({ presence, before, during }: Change): string {
+  if (presence !== 'continued') return presence
+  return during! > before! ? 'rose' : 'fell'
+}

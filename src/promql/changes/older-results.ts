@@ -1,0 +1,18 @@
+// Nodes before 0.9 ignore the comparison of a leaf, and return its raw samples. The coordinator then makes the profiles.
+// Raw samples have no staleness markers, so a series counts as ended only when it has missed some samples.
+import type { SeriesSet } from '../../core/model/samples.ts'
+import type { RawSeries } from '../leaf/leaf-result.ts'
+
+/** A series that has both floats and histograms is read as its histograms. */
+export function asSeriesSet(raw: readonly RawSeries[]): SeriesSet {
+  return {
+    length: raw.length,
+    labels: (index) => raw[index]!.labels,
+    read(index, into) {
+      const { times, values, histogramTimes, histograms } = raw[index]!
+      into.clear()
+      if (histograms.length === 0) for (let i = 0; i < times.length; i++) into.push(times[i]!, values[i]!)
+      else histograms.forEach((histogram, i) => into.push(histogramTimes[i]!, histogram.sum, histogram))
+    },
+  }
+}

@@ -1,0 +1,202 @@
+// Reduces series to profiles: their level at each step of a comparison. This runs next to the data, and keeps only what
+// the ranking needs, so memory and traffic grow with the series that have changed and not with those that were read.
+//
+// The sum and the count of a histogram may be on different shards, and their ratio can change while neither stands out.
+// So they are always kept, and ranking.ts joins them.
+import { growTo } from '../../core/base/grow-column.ts'
+import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
+import type { Steps } from '../../core/base/steps.ts'
+import { ReusedBuckets } from '../../core/model/bucket-pool.ts'
+import { counterReset } from '../../core/model/histogram.ts'
+import { metricName, metricNameLabel, withLabel, type Labels } from '../../core/model/labels.ts'
+import { moveSample, SampleColumns, type SeriesSet } from '../../core/model/samples.ts'
+import { isStaleAt } from '../../core/model/staleness.ts'
+import type { Budget } from '../budget.ts'
+import { firstAfter } from '../kernels/window.ts'
+import { stepAt, type Comparison } from './comparison.ts'
+import { baselineLevelsMin, scoreMin, scoreOf } from './score.ts'
+import { isClock, isCounter, mayBeCounter } from './series-kinds.ts'
+
+/** What the levels are. `sum` and `count` are the rates of a histogram's or summary's parts, under its own name. */
+export type Measure = 'value' | 'rate' | 'sum' | 'count'
+export type Presence = 'began' | 'ended' | 'continued'
+
+/** Plain data in columns. Profile i has the `levels` from i · steps on, which are NaN at steps without samples. */
+export type Profiles = {
+  labels: Labels[]
+  measures: Measure[]
+  presences: Presence[]
+  levels: Float64Array
+  /** The number of series with enough samples to be compared, including those that were not kept. */
+  compared: number
+}
+
+/** Without a staleness marker, a series has ended if it lacks this many samples, and at least those of this time. */
+const missedSamplesMin = 3
+const missedMsMin = 60_000
+
+/** @param samplesRead its only entry is increased by the samples that are read. */
+export function* profileSteps(
+  set: SeriesSet,
+  comparison: Comparison,
+  samplesRead: Float64Array,
+  budget: Budget,
+): Steps<Profiles> {
+  const profiler = new Profiler(comparison, budget)
+  const samples = new SampleColumns()
+  const buckets = (samples.reusedBuckets = new ReusedBuckets())
+  for (let i = 0; i < set.length; i++) {
+    buckets.reset()
+    set.read(i, samples)
+    const { length } = samples
+    samplesRead[0]! += length
+    budget.checkSamplesRead(samplesRead[0]!)
+
+    budget.take(length)
+    if (length > 0) profiler.add(samples, () => set.labels(i))
+    budget.give(length)
+
+    budget.tick(4 * (length + comparison.steps))
+    if (budget.takePause()) yield
+  }
+  return profiler.profiles
+}
+
+class Profiler {
+  readonly profiles: Profiles = { labels: [], measures: [], presences: [], levels: new Float64Array(0), compared: 0 }
+  readonly #comparison: Comparison
+  readonly #budget: Budget
+  /** The levels of the current series, and for each the number of samples or the seconds behind it. */
+  readonly #levels: Float64Array
+  readonly #weights: Float64Array
+
+  constructor(comparison: Comparison, budget: Budget) {
+    this.#comparison = comparison
+    this.#budget = budget
+    this.#levels = budget.stepColumn(comparison.steps)
+    this.#weights = budget.stepColumn(comparison.steps)
+  }
+
+  /** Changes `samples`. @param labelsOf is called only if needed, because decoding labels costs more than the rest. */
+  add(samples: SampleColumns, labelsOf: () => Labels): void {
+    const presence = presenceOf(samples, this.#comparison)
+    keepFinite(samples)
+    if (presence === null || samples.length === 0) return
+
+    const baselineLength = firstAfter(samples.times, 0, samples.length, this.#comparison.startMs)
+    if (presence !== 'continued' || (baselineLength >= baselineLevelsMin && baselineLength < samples.length))
+      this.profiles.compared++
+    if (presence === 'continued' && samples.histograms === null && isConstant(samples)) return
+
+    const labels = labelsOf()
+    if (hasCountingHistograms(samples)) this.#addNativeHistogram(labels, samples, presence)
+    else this.#addFloats(labels, samples, presence, baselineLength)
+  }
+
+  #addFloats(labels: Labels, samples: SampleColumns, presence: Presence, baselineLength: number): void {
+    const name = metricName(labels)
+    const part = name.endsWith('_sum') ? 'sum' : name.endsWith('_count') ? 'count' : null
+    if (part !== null && mayBeCounter(samples)) {
+      this.#setRates(samples)
+      this.#keep(withLabel(labels, metricNameLabel, name.slice(0, name.lastIndexOf('_'))), part, presence)
+    }
+
+    // A supposed part is also judged by itself, because it may be a gauge such as `thread_count`
+    const measure = isCounter(name, samples, baselineLength) ? 'rate' : 'value'
+    if (measure === 'rate') this.#setRates(samples)
+    else this.#setAverages(samples)
+    const standsOut = presence !== 'continued' || (scoreOf(this.#levels, this.#comparison) ?? 0) >= scoreMin
+    if (standsOut && !isClock(name, samples, baselineLength)) this.#keep(labels, measure, presence)
+  }
+
+  #addNativeHistogram(labels: Labels, samples: SampleColumns, presence: Presence): void {
+    // The value of a histogram sample is its sum
+    this.#setRates(samples)
+    this.#keep(labels, 'sum', presence)
+
+    for (let i = 0; i < samples.length; i++) samples.values[i] = samples.histograms![i]!.count
+    this.#setRates(samples)
+    this.#keep(labels, 'count', presence)
+  }
+
+  #setAverages({ times, values, length }: SampleColumns): void {
+    const levels = this.#levels.fill(0)
+    const counts = this.#weights.fill(0)
+    for (let i = 0; i < length; i++) {
+      const k = stepAt(this.#comparison, times[i]!)
+      levels[k]! += values[i]!
+      counts[k]!++
+    }
+    for (let k = 0; k < levels.length; k++) levels[k]! /= counts[k]!
+  }
+
+  /** The increase between two samples belongs to the step of the later one. So no scrape interval has to be known. */
+  #setRates({ times, values, length }: SampleColumns): void {
+    const levels = this.#levels.fill(0)
+    const seconds = this.#weights.fill(0)
+    for (let i = 1; i < length; i++) {
+      const k = stepAt(this.#comparison, times[i]!)
+      const isReset = values[i]! < values[i - 1]!
+      levels[k]! += isReset ? values[i]! : values[i]! - values[i - 1]!
+      seconds[k]! += (times[i]! - times[i - 1]!) / 1000
+    }
+    for (let k = 0; k < levels.length; k++) levels[k]! /= seconds[k]!
+  }
+
+  #keep(labels: Labels, measure: Measure, presence: Presence): void {
+    const { profiles } = this
+    const { steps } = this.#comparison
+    const base = profiles.labels.length * steps
+    if (base === profiles.levels.length) {
+      const cells = Math.max(steps, base * 2)
+      this.#budget.cells(cells, Float64Array.BYTES_PER_ELEMENT)
+      profiles.levels = growTo(profiles.levels, cells)
+      this.#budget.release(base * Float64Array.BYTES_PER_ELEMENT)
+    }
+
+    this.#budget.take(steps)
+    this.#budget.reserve(labelSetBytes(labels))
+    profiles.levels.set(this.#levels, base)
+    profiles.labels.push(labels)
+    profiles.measures.push(measure)
+    profiles.presences.push(presence)
+  }
+}
+
+/** Null if the series has ended well before the range. */
+function presenceOf({ times, bits, length }: SampleColumns, comparison: Comparison): Presence | null {
+  const { startMs, endMs, baselineMs, stepMs } = comparison
+  const firstMs = times[0]!
+  const lastMs = times[length - 1]!
+  const intervalMs = length === 1 ? Infinity : (lastMs - firstMs) / (length - 1)
+
+  const silenceMs = Math.max(missedSamplesMin * intervalMs, missedMsMin)
+  if (startMs - lastMs > silenceMs) return null
+
+  // A series that began just before the range has no baseline either
+  const recentMs = Math.min(baselineLevelsMin * Math.max(stepMs, intervalMs), baselineMs / 2)
+  if (firstMs > startMs - recentMs && lastMs > startMs) return 'began'
+  return isStaleAt(bits, length - 1) || endMs - lastMs > silenceMs ? 'ended' : 'continued'
+}
+
+/** Removes staleness markers, NaN and infinities. */
+function keepFinite(samples: SampleColumns): void {
+  let length = 0
+  for (let i = 0; i < samples.length; i++) if (Number.isFinite(samples.values[i])) moveSample(samples, i, length++)
+  samples.length = length
+}
+
+function isConstant({ values, length }: SampleColumns): boolean {
+  for (let i = 1; i < length; i++) if (values[i] !== values[0]) return false
+  return true
+}
+
+/** Whether all samples are native histograms that accumulate. Gauge histograms are compared by their sums. */
+function hasCountingHistograms({ histograms, length }: SampleColumns): boolean {
+  if (histograms === null) return false
+  for (let i = 0; i < length; i++) {
+    const histogram = histograms[i] ?? null
+    if (histogram === null || histogram.counterReset === counterReset.gauge) return false
+  }
+  return true
+}

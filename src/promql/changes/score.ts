@@ -1,0 +1,50 @@
+// The score of a change: how far a series was from its earlier average during the range, in units of its earlier
+// standard deviation plus 5 % of its largest value.
+//
+// The distance is a root mean square. So a series that only goes on varying scores about 1, and a change counts even if
+// it fills a small part of the range, as it does just after an alert has fired. The 5 % keep tiny changes of steady
+// series out, and bound the score: a series that goes from nothing to anything scores 20.
+//
+// A series is given as its levels: a value or a rate for each step of the comparison, NaN where it has none.
+import type { Comparison } from './comparison.ts'
+
+/** Lower scores do not stand out. */
+export const scoreMin = 3
+/** The score of a series that began or ended. That is routine for pods, so it ranks below a clear change of values. */
+export const scoreOfPresence = 5
+/** Fewer levels say too little about how much a series varies. */
+export const baselineLevelsMin = 3
+const shareOfLargest = 0.05
+
+/** Null if the series has too few levels to be compared. */
+export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparison): number | null {
+  if (countOf(levels, 0, baselineSteps) < baselineLevelsMin || countOf(levels, baselineSteps, steps) === 0) return null
+
+  let largest = 0
+  for (let k = 0; k < steps; k++) if (Math.abs(levels[k]!) > largest) largest = Math.abs(levels[k]!)
+  if (largest === 0) return 0
+
+  const before = averageOf(levels, 0, baselineSteps)!
+  const deviation = distanceFrom(before, levels, 0, baselineSteps)
+  return distanceFrom(before, levels, baselineSteps, steps) / (deviation + shareOfLargest * largest)
+}
+
+/** The average of the levels [from, to); null if there are none. */
+export function averageOf(levels: Float64Array, from: number, to: number): number | null {
+  const count = countOf(levels, from, to)
+  let sum = 0
+  for (let k = from; k < to; k++) if (!Number.isNaN(levels[k])) sum += levels[k]!
+  return count === 0 ? null : sum / count
+}
+
+function countOf(levels: Float64Array, from: number, to: number): number {
+  let count = 0
+  for (let k = from; k < to; k++) if (!Number.isNaN(levels[k])) count++
+  return count
+}
+
+function distanceFrom(center: number, levels: Float64Array, from: number, to: number): number {
+  let squares = 0
+  for (let k = from; k < to; k++) if (!Number.isNaN(levels[k])) squares += (levels[k]! - center) ** 2
+  return Math.sqrt(squares / countOf(levels, from, to))
+}

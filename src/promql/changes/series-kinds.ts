@@ -1,0 +1,53 @@
+// Tells counters and clocks from gauges. Declared types would not do: they are unknown for past and written series, and
+// many counters, such as those of `node_vmstat`, declare none. So the name and the samples decide.
+//
+// All functions take samples without staleness markers and other values that are not finite.
+import type { SampleColumns } from '../../core/model/samples.ts'
+
+/** Without a counter's name, a series must have risen this often in the baseline to be taken for a counter. */
+const risesMin = 3
+/** September 2001, in seconds. */
+const timestampMin = 1e9
+
+/** @param baselineLength the number of samples in the baseline. */
+export function isCounter(name: string, samples: SampleColumns, baselineLength: number): boolean {
+  if (name.endsWith('_total')) return mayBeCounter(samples)
+
+  const { values, length } = samples
+  let rises = 0
+  for (let i = 1; i < length; i++) {
+    if (values[i]! < values[i - 1]!) return false
+    if (i < baselineLength && values[i]! > values[i - 1]!) rises++
+  }
+  return rises >= risesMin
+}
+
+/** Whether each fall looks like a reset, which goes most of the way to zero. Some gauges have the name of a counter. */
+export function mayBeCounter({ values, length }: SampleColumns): boolean {
+  for (let i = 1; i < length; i++) if (values[i]! < values[i - 1]! && values[i]! > values[i - 1]! / 2) return false
+  return true
+}
+
+/** Whether a series is a point in time, an uptime or a countdown. These change all the time, or at every restart. */
+export function isClock(name: string, samples: SampleColumns, baselineLength: number): boolean {
+  const { values, length } = samples
+  const mayBeTimestamp = Math.max(values[0]!, values[length - 1]!) > timestampMin
+  if (mayBeTimestamp && /timestamp|_m?time(_seconds|_ms)?$|_created$|_expir|_last_.*_seconds$/.test(name)) return true
+  if (name.includes('uptime')) return true
+
+  // An idle CPU also counts one second per second. And a lag that begins or ceases to do so has changed
+  if (name.endsWith('_total') || length < 2) return false
+  return followsTime(samples, 0, baselineLength) && followsTime(samples, baselineLength, length)
+}
+
+/** Whether most of the samples [from, to) differ from the previous one by the time between them. True for none. */
+function followsTime({ times, values }: SampleColumns, from: number, to: number): boolean {
+  const first = Math.max(1, from)
+  let ticks = 0
+  for (let i = first; i < to; i++) {
+    const secondsPerSecond = (Math.abs(values[i]! - values[i - 1]!) * 1000) / (times[i]! - times[i - 1]!)
+    // The tolerance allows for whole seconds
+    if (Math.abs(secondsPerSecond - 1) < 0.1) ticks++
+  }
+  return ticks * 2 >= to - first
+}

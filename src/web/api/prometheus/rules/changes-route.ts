@@ -1,0 +1,76 @@
+// /api/promhive/changes: the series that behaved differently in a range of time than before it.
+import { PromhiveError } from '../../../../core/base/errors.ts'
+import type { Matcher } from '../../../../core/model/matcher.ts'
+import { successBytes } from '../../edge/envelope.ts'
+import type { Form } from '../../edge/form.ts'
+import type { Route } from '../../edge/routes.ts'
+import type { Edge } from '../backend.ts'
+import { booleanOf, durationOr, invalidParameter, limitOf, timeOf, wholeMs } from '../parameters.ts'
+import { queryOptions, type ChangesQuery } from '../query-routes.ts'
+import { matcherSets } from '../series-routes.ts'
+
+const limitDefault = 100
+/** The default baseline is this many times as long as the range, but not shorter than `baselineMsMin`. */
+const baselineRanges = 2
+const baselineMsMin = 30 * 60_000
+/** Both are divided into steps of one length. So this bounds the steps, to fewer than a range query may have. */
+const lengthRatiosMax = { baselineToRange: 10_000, rangeToBaseline: 1_000 }
+/** About a hundred years, which a range selector can have. */
+const lengthMsMax = 36_500 * 86_400_000
+const selectorsMax = 100
+
+export function changesRoute(edge: Edge): Route {
+  return {
+    methods: ['GET', 'POST'],
+    readsOnly: true,
+    path: '/api/promhive/changes',
+    right: 'read',
+    forTenants: true,
+    api: true,
+    serverOnly: true,
+    handler: async (request) => {
+      const { form, cancellation } = request
+      const times = timesOf(form, edge.clock.nowMs())
+      const selectors = selectorsOf(edge, form)
+      const isGrouped = booleanOf(form.first('group') || 'false')
+      if (isGrouped === null) throw invalidParameter('group', 'must be a boolean')
+
+      const limit = form.first('limit') === '' ? limitDefault : limitOf(form)
+      const options = await queryOptions(edge, request, limit)
+      // The limits of query-cost apply, but there is no estimate to show
+      const cost = options.cost && { ...options.cost, isShown: false }
+      const query = { ...options, ...times, cost, selectors, isGrouped }
+      const { data, hold, warnings, infos } = await edge.backend.queries.changes(query, cancellation)
+      return { ...successBytes(data, warnings, infos), hold }
+    },
+  }
+}
+
+function timesOf(form: Form, nowMs: number): Pick<ChangesQuery, 'startMs' | 'endMs' | 'baselineMs'> {
+  const startMs = timeOf(form, 'start')
+  // In the future, all series would seem to have ended
+  const endMs = Math.min(timeOf(form, 'end'), Math.floor(nowMs))
+  if (startMs >= nowMs) throw invalidParameter('start', 'must be in the past')
+  if (endMs <= startMs) throw invalidParameter('end', 'must be after the start')
+
+  const rangeMs = endMs - startMs
+  const baselineMs = wholeMs(durationOr(form, 'baseline') ?? Math.max(baselineRanges * rangeMs, baselineMsMin))
+  const { baselineToRange, rangeToBaseline } = lengthRatiosMax
+  if (baselineMs <= 0) throw invalidParameter('baseline', 'must be positive')
+  if (rangeMs + baselineMs > lengthMsMax) throw invalidParameter('start', 'the range and its baseline exceed 100 years')
+  if (baselineMs > rangeMs * baselineToRange)
+    throw invalidParameter('baseline', `must be at most ${baselineToRange} times as long as the range`)
+  if (rangeMs > baselineMs * rangeToBaseline)
+    throw invalidParameter('baseline', `the range must be at most ${rangeToBaseline} times as long`)
+  return { startMs, endMs, baselineMs }
+}
+
+function selectorsOf({ backend }: Edge, form: Form): (readonly Matcher[])[] {
+  const texts = form.all('match[]')
+  if (texts.length > selectorsMax) throw invalidParameter('match[]', `at most ${selectorsMax} selectors are allowed`)
+  try {
+    return matcherSets(backend.language, texts)
+  } catch (thrown) {
+    throw thrown instanceof PromhiveError ? invalidParameter('match[]', thrown.message) : thrown
+  }
+}
