@@ -24,6 +24,7 @@ export const pagesOfPrometheus: Pages = {
   dashboards: { title: 'Dashboards', group: 'Metrics', needs: 'samples' },
   dashboard: { title: 'Dashboard', of: 'dashboards', needs: 'samples' },
   explore: { title: 'Explore', group: 'Metrics', needs: 'samples' },
+  changes: { title: 'What changed', of: 'explore', needs: 'samples' },
   query: { title: 'Query', group: 'Metrics', needs: 'samples' },
   alerts: { title: 'Alerts', group: 'Alerting', needs: 'samples' },
   alert: { title: 'Alert', of: 'alerts', needs: 'samples' },

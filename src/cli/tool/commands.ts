@@ -284,6 +284,19 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
         run(url, { kind: 'labels', name, match: flags.match, start: flags.start, end: flags.end }),
     ).addOption(matchOption().default([], 'all series')),
   )
+  withTimeRange(
+    verb(
+      parent,
+      'changes <server>',
+      'Lists what changed in a range of time, by default the last 15 minutes.',
+      (url: string, { match, start, end, baseline, limit, header }: ChangesFlags) =>
+        run(url, { kind: 'changes', match, start, end, baselineMs: baseline, limit }, header),
+    )
+      .addOption(matchOption().default([], 'all series'))
+      .option('--baseline <duration>', 'default: twice the range, at least 30m', readDuration, 0)
+      .option('--limit <rows>', 'the most rows; 0 for all', '20')
+      .addOption(headerOption()),
+  )
   verb(parent, 'analyze', 'Shows how many buckets of histograms are populated.', async (flags: AnalyzeQueryFlags) => {
     const { analyzeQuery } = await import('./query-analyze.ts')
     const server = {
@@ -302,6 +315,7 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
 }
 type AnalyzeQueryFlags = { server: string; type: string; duration: number; time: string; match: string[] }
 type RangeFlags = { start: string; end: string; step: number; match: string[] }
+type ChangesFlags = Omit<RangeFlags, 'step'> & { baseline: number; limit: string; header: Record<string, string> }
 
 function debugCommands(parent: Command, verb: Verb, io: ToolIo): void {
   parent.option('--http.config.file <file>', httpConfigHelp, '')

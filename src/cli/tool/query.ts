@@ -1,5 +1,6 @@
-// `query instant|range|series|labels`. Source: prometheus cmd/promtool/query.go. Values are formatted as in
-// prometheus/common's model.
+// `query instant|range|series|labels|changes`. Source of the first four: prometheus cmd/promtool/query.go. Their values
+// are formatted as in prometheus/common's model.
+import { changesApi, type Changes } from '../../../protocols/http/changes.ts'
 import type { QueryData, WireBucket, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { escapeJson } from '../../core/base/escapes.ts'
@@ -8,6 +9,7 @@ import { formatFloatF, formatFloatG, parseGoFloat } from '../../core/model/numbe
 import type { Http } from '../../core/ports/http.ts'
 import { ApiClient, readNamedTime, secondsText, type ApiResponse, type ApiServer } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
+import { changesText } from './query-changes.ts'
 
 export type QueryFormat = 'promql' | 'json'
 
@@ -16,11 +18,21 @@ export type QueryRequest =
   | Readonly<{ kind: 'range'; expr: string; start: string; end: string; stepMs: number }>
   | Readonly<{ kind: 'series'; match: readonly string[]; start: string; end: string }>
   | Readonly<{ kind: 'labels'; name: string; match: readonly string[]; start: string; end: string }>
+  | Readonly<{
+      kind: 'changes'
+      match: readonly string[]
+      start: string
+      end: string
+      baselineMs: number
+      limit: string
+    }>
 
 export type QueryIo = CheckIo & Readonly<{ http: Http; nowMs(): number }>
 
 /** How far from now series and labels are searched for if no time is given. */
 const everMs = 9999 * 3_600_000
+/** The range in which changes are looked for if no start is given. */
+const changesRangeMs = 15 * 60_000
 
 /** Queries the server and prints the result. Times are Unix seconds or RFC 3339; '' = default. */
 export async function query(
@@ -80,6 +92,19 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
           ['step', secondsText(stepMs)],
         ])
     }
+    case 'changes': {
+      const endMs = request.end === '' ? nowMs : readNamedTime('end', request.end)
+      const startMs = request.start === '' ? endMs - changesRangeMs : readNamedTime('start', request.start)
+      return (client) =>
+        client.request('POST', `/${changesApi}`, [
+          ['start', secondsText(startMs)],
+          ['end', secondsText(endMs)],
+          ['baseline', request.baselineMs === 0 ? '' : secondsText(request.baselineMs)],
+          ['limit', request.limit],
+          ['group', 'true'],
+          ...request.match.map((selector): [string, string] => ['match[]', selector]),
+        ])
+    }
     case 'series':
     case 'labels': {
       const startMs = request.start === '' ? nowMs - everMs : readNamedTime('start', request.start)
@@ -101,6 +126,7 @@ type Histogram = NonNullable<WireSeries['histogram']>
 type Result = Exclude<QueryData, { resultType: 'columns' }>
 
 function promqlText(kind: QueryRequest['kind'], data: unknown): string {
+  if (kind === 'changes') return changesText(data as Changes)
   if (kind === 'labels') return (data as readonly string[]).join('\n')
   if (kind === 'series') return (data as readonly Metric[]).map(labelSetText).join('\n')
   const response = data as Result
@@ -186,7 +212,7 @@ function bucketText([boundaries, lower, upper, count]: WireBucket): string {
 /** Formats JSON like Go: sorted keys, numbers without exponents, and escapes for HTML. */
 function jsonText(kind: QueryRequest['kind'], data: unknown): string {
   const value =
-    kind === 'labels'
+    kind === 'labels' || kind === 'changes'
       ? data
       : kind === 'series'
         ? (data as readonly Metric[]).map(sortedMetric)

@@ -10,8 +10,8 @@ import type { Comparison } from './comparison.ts'
 
 /** Lower scores do not stand out. */
 export const scoreMin = 3
-/** The score of a series that began or ended. That is routine for pods, so it ranks below a clear change of values. */
-export const scoreOfPresence = 5
+/** The score of a series that began or ended. That is routine for pods, so it ranks below each change of values. */
+export const scoreOfPresence = scoreMin
 /** Fewer levels say too little about how much a series varies. */
 export const baselineLevelsMin = 3
 const shareOfLargest = 0.05

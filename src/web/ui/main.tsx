@@ -14,6 +14,7 @@ import {
   type Flags,
   FlagsContext,
 } from './server/flags.ts'
+import { useDraggedRange } from './graphs/dragged-range.ts'
 import { useKeyboard } from './navigation/keyboard.ts'
 import { loadPage, pages } from './pages.ts'
 import { Navigation } from './shell/navigation.tsx'
@@ -66,6 +67,11 @@ function App() {
   // `caller` is the signed-in user. Without one, the account menu is not loaded
   const account = useLoadState(caller && 'account', () => import('./shell/account.tsx'))
   const Account = account.answer?.Account ?? null
+
+  // The page of changes shows a dragged range at once
+  const dragged = useDraggedRange(name)
+  const isOffered = dragged !== null && name !== 'changes'
+  const offer = useLoadState(isOffered ? 'offer' : null, () => import('./changes/changes-offer.tsx')).answer
 
   const openPreferences = (): void =>
     void import('./shell/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
@@ -139,6 +145,7 @@ function App() {
             <p class="hint late">Loading …</p>
           )}
         </main>
+        {isOffered && offer !== null && <offer.ChangesOffer range={dragged} />}
       </div>
       {dialog !== null && <dialog.Body close={() => setDialog(null)} />}
     </FlagsContext.Provider>

@@ -2,6 +2,7 @@
 // follows the page, and cells.
 import uPlot from 'uplot'
 import { chosenZone, timeText } from '../text.ts'
+import { announceDrag } from './dragged-range.ts'
 import { colorNamed } from '../browser/theme.ts'
 import 'uplot/dist/uPlot.min.css'
 import './graph-cursor.module.css'
@@ -50,7 +51,11 @@ function timeTick(time: number, stepSeconds: number, isFirst: boolean): string {
 export const zoomBy = (zoom: (startMs: number, endMs: number) => void) => [
   (plot: uPlot): void => {
     const { left, width } = plot.select
-    if (width >= 8) zoom(plot.posToVal(left, 'x') * 1000, plot.posToVal(left + width, 'x') * 1000)
+    if (width < 8) return
+    const startMs = plot.posToVal(left, 'x') * 1000
+    const endMs = plot.posToVal(left + width, 'x') * 1000
+    zoom(startMs, endMs)
+    announceDrag(startMs, endMs)
   },
 ]
 

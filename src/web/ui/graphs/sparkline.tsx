@@ -5,6 +5,7 @@ import { classes } from '../design/classes.ts'
 import type { StateKind } from '../design/state.tsx'
 import { clockText } from '../text.ts'
 import { columnOf, type Point } from './columns.ts'
+import { announceDrag } from './dragged-range.ts'
 import { largest } from './extremes.ts'
 import type { SampledRange } from './sampled-range.ts'
 import styles from './sparkline.module.css'
@@ -47,8 +48,12 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
   }
   const release = (event: PointerEvent): void => {
     const to = stepAt(event)
-    if (from !== null && Math.abs(to - from) > 1)
-      zoom(startMs + Math.min(from, to) * stepMs, startMs + Math.max(from, to) * stepMs)
+    if (from !== null && Math.abs(to - from) > 1) {
+      const fromMs = startMs + Math.min(from, to) * stepMs
+      const toMs = startMs + Math.max(from, to) * stepMs
+      zoom(fromMs, toMs)
+      announceDrag(fromMs, toMs)
+    }
     setFrom(null)
   }
   const dotAt = at ?? runs.at(-1)?.last

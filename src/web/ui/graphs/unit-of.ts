@@ -81,6 +81,14 @@ function rateless(part: QueryPart): Unit {
   return unitOfPart(leaf(part), { isObserved: true }) ?? none
 }
 
+/** The unit of a metric or of its rate. Seconds per second are a share of the time. */
+export function unitOfMetric(name: string, { isRate }: Readonly<{ isRate: boolean }>): string {
+  const { of } = ofName(name, false)
+  const unit = of === 'time' ? 's' : of
+  if (!isRate) return unit
+  return unit === 's' ? 'percentunit' : (rates[unit] ?? rates['']!)
+}
+
 /** The unit; '' if there is none or if it is unknown; `time` for seconds since 1970. */
 export function unitOf(part: QueryPart): string {
   const { of, isRate } = unitOfPart(part) ?? none

@@ -21,6 +21,7 @@ import { GraphCard } from '../incidents/graph-card.tsx'
 import { incidentsApi, lengthOf, listLink, stateOf } from '../incidents/incident-text.ts'
 import { Timeline } from '../incidents/timeline.tsx'
 import { useAddress } from '../navigation/address.ts'
+import { useLater } from '../navigation/later.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
 import { nowMs, useNow } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
@@ -61,6 +62,7 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
   const now = Math.max(useNow(15_000), incident.timeline.at(-1)?.atMs ?? 0)
   const rule = useRule(incident)
   const unit = useUnit(rule === null ? [] : [rule.expr])
+  const Changes = useLater(async () => (await import('../changes/incident-changes.tsx')).IncidentChanges)
   const sentLabels = { ...labels, ...addedLabels }
   const { known, isAcknowledged, reload: reloadKnown } = useKnown(useApi, state === 'firing')
   const sent = state === 'firing' ? finderOf(known.alerts)(sentLabels) : undefined
@@ -116,6 +118,7 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
             {source === 'samples' && <span class="hint small">The graph shows the rule as it is now.</span>}
           </GraphCard>
         )}
+        {Changes !== null && <Changes incident={incident} now={now} />}
       </DetailsLayout>
     </>
   )

@@ -1,0 +1,23 @@
+// The output of `query changes`: a line for each change, with the highest score first.
+import { changeSentence, nothingChangedText, type Changes, type SeriesChange } from '../../../protocols/http/changes.ts'
+import { labelsFromObject, printSeries } from '../../core/model/labels.ts'
+import { oneLine } from './terminal-text.ts'
+
+export function changesText(changes: Changes): string {
+  const { result, total } = changes
+  if (result.length === 0) return nothingChangedText(changes, String)
+
+  const lines = result.map((change) => {
+    const { metric, score, group } = change
+    const sentence = changeSentence(change, changes, (value) => valueText(value, change))
+    const similar = group === undefined ? '' : `, and ${group.series - 1} similar series`
+    return `${score.toFixed(1).padStart(4)}  ${oneLine(printSeries(labelsFromObject(metric)))} ${sentence}${similar}`
+  })
+  if (total > result.length) lines.push(`${total - result.length} more: raise --limit to see them.`)
+  return lines.join('\n')
+}
+
+function valueText(value: number, { quantity }: SeriesChange): string {
+  const isPerSecond = quantity === 'rate' || quantity === 'observations'
+  return `${Number(value.toPrecision(3))}${isPerSecond ? '/s' : ''}`
+}

@@ -1,0 +1,52 @@
+// Loads what changed in a range, and lists it with similar series in one row.
+import { useState } from 'preact/hooks'
+import { changesApi, nothingChangedText, type Changes } from '../../../../protocols/http/changes.ts'
+import { Button } from '../design/button.tsx'
+import { inSeconds, lengthText, type Range } from '../incidents/incident-text.ts'
+import { isReliable, useApi } from '../server/load.ts'
+import { clockText, countText } from '../text.ts'
+import { ChangeRow } from './change-row.tsx'
+import styles from './changes.module.css'
+
+const rowsMax = 50
+
+type Props = Readonly<{
+  /** '' for all series. */
+  selector: string
+  range: Range
+  /** Further rows open on a click. */
+  shownMax: number
+  /** Called when the user drags over one of the graphs. */
+  choose: (startMs: number, endMs: number) => void
+}>
+
+export function ChangeList({ selector, range, shownMax, choose }: Props) {
+  const [isWhole, setWhole] = useState(false)
+  const { start, end } = inSeconds(range)
+  const parameters = { 'match[]': selector === '' ? [] : selector, start, group: 'true', limit: String(rowsMax) }
+  const loaded = useApi<Changes>(changesApi, parameters, 0, { end })
+  if (loaded.answer === null) return null
+
+  const changes = loaded.answer.data
+  const { result, total, startMs, endMs, baselineMs } = changes
+  const isCut = !isWhole && result.length > shownMax
+  return (
+    <>
+      {result.length === 0 && isReliable(loaded) && <p>{nothingChangedText(changes, countText)}</p>}
+      <ol class={styles.rows}>
+        {(isCut ? result.slice(0, shownMax) : result).map((change) => (
+          <ChangeRow key={JSON.stringify(change.metric)} {...{ change, changes, choose }} />
+        ))}
+      </ol>
+      {isCut && (
+        <Button kind="link" onClick={() => setWhole(true)}>
+          Show {result.length - shownMax} more
+        </Button>
+      )}
+      <p class="hint small">
+        {!isCut && total > result.length && `These are the first ${result.length} of ${countText(total)} rows. `}
+        Compares {clockText(startMs)} to {clockText(endMs)} with the {lengthText(baselineMs)} before.
+      </p>
+    </>
+  )
+}

@@ -1,0 +1,80 @@
+// One change: its series, a sentence, and a small graph in which the range is shaded.
+import { changeSentence, type Changes, type SeriesChange } from '../../../../protocols/http/changes.ts'
+import { equalMatchers, selectorText } from '../alerts/matchers.ts'
+import { withUnit } from '../dashboard/units.ts'
+import { Labels, MetricName } from '../design/labels.tsx'
+import type { Point } from '../graphs/columns.ts'
+import { smallest } from '../graphs/extremes.ts'
+import { Sparkline } from '../graphs/sparkline.tsx'
+import { unitOfMetric } from '../graphs/unit-of.ts'
+import { capitalized, countText, queryLink, shortNumber } from '../text.ts'
+import styles from './changes.module.css'
+
+type Props = Readonly<{ change: SeriesChange; changes: Changes; choose: (startMs: number, endMs: number) => void }>
+
+export function ChangeRow({ change, changes, choose }: Props) {
+  const { metric, group } = change
+  const text = formatOf(change)
+  const sentence = capitalized(changeSentence(change, changes, text))
+
+  const { timesMs, startMs } = changes
+  const firstMs = timesMs[0]!
+  const lastMs = timesMs.at(-1)!
+  const range = { startMs: firstMs, endMs: lastMs, stepMs: (lastMs - firstMs) / (timesMs.length - 1), zoom: choose }
+  const points = pointsOf(change, timesMs)
+  return (
+    <li>
+      <div>
+        <a class={styles.name} href={linkOf(change, changes)}>
+          <MetricName name={metric['__name__'] ?? 'Without a name'} />
+        </a>
+        <p>
+          {sentence}
+          {group !== undefined && <span class="quiet">, and {countText(group.series - 1)} similar series</span>}
+        </p>
+        <Labels labels={metric} without={['__name__']} />
+      </div>
+      <div class={styles.graph} style={{ '--baseline': `${(100 * (startMs - firstMs)) / (lastMs - firstMs)}%` }}>
+        <Sparkline {...{ points, range, text }} low={Math.min(0, smallest(points.map(([, value]) => Number(value))))} />
+      </div>
+    </li>
+  )
+}
+
+function formatOf({ metric, quantity }: SeriesChange): (value: number) => string {
+  const name = quantity === 'observations' ? '' : (metric['__name__'] ?? '')
+  const unit = unitOfMetric(name, { isRate: quantity === 'rate' || quantity === 'observations' })
+  if (unit === 'count:/s') return (value) => `${shortNumber(value, 3)}/s`
+  return (value) => (unit === '' ? shortNumber(value, 3) : withUnit(value, unit))
+}
+
+/** Steps that are shorter than the scrape interval have no value. They repeat the previous one, so the line is whole. */
+function pointsOf({ values }: SeriesChange, timesMs: readonly number[]): Point[] {
+  const filled = values.flatMap((value, step) => (value === null ? [] : step))
+  const usualDistance = smallest(filled.slice(1).map((step, i) => step - filled[i]!))
+  return filled.flatMap((step, i) => {
+    const distance = (filled[i + 1] ?? step + 1) - step
+    const length = distance <= usualDistance + 1 ? distance : 1
+    return Array.from({ length }, (_, k): Point => [timesMs[step + k]! / 1000, String(values[step])])
+  })
+}
+
+/** Opens the series, or all of its group that have its name, on the query page. */
+function linkOf({ metric, group, quantity }: SeriesChange, { startMs, endMs, baselineMs }: Changes): string {
+  const selector = (suffix = ''): string =>
+    selectorText(equalMatchers({ ...(group?.labels ?? metric), __name__: `${metric['__name__'] ?? ''}${suffix}` }))
+  const rate = (suffix = ''): string => `rate(${selector(suffix)}[5m])`
+  // A histogram may be classic or native
+  const expr = {
+    value: selector(),
+    rate: rate(),
+    mean: `${rate('_sum')} / ${rate('_count')} or histogram_avg(${rate()})`,
+    observations: `${rate('_count')} or histogram_count(${rate()})`,
+  }[quantity]
+
+  const times = new URLSearchParams({
+    'g0.range_input': `${Math.ceil((endMs - startMs + baselineMs) / 60_000)}m`,
+    'g0.end_input': new Date(endMs).toISOString().slice(0, 19).replace('T', ' '),
+  })
+  return `${queryLink(expr)}&${times.toString()}`
+}

@@ -1,0 +1,50 @@
+// What changed around the start of an incident, or in a range that the user has dragged over on its page.
+import { useEffect, useState } from 'preact/hooks'
+import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
+import { Button } from '../design/button.tsx'
+import { Segments } from '../design/choices.tsx'
+import { useDraggedRange } from '../graphs/dragged-range.ts'
+import type { Range } from '../incidents/incident-text.ts'
+import { LoadBoundary } from '../parts/load-boundary.tsx'
+import { ChangeList } from './change-list.tsx'
+import styles from './changes.module.css'
+import { scopesOf } from './scopes.ts'
+
+/** A rule over a window of five minutes becomes pending up to that long after the change. */
+const beforeMs = 5 * 60_000
+const afterMs = 10 * 60_000
+
+export function IncidentChanges({ incident, now }: { incident: ListedIncident; now: number }) {
+  const scopes = scopesOf(incident.labels)
+  const [selector, setSelector] = useState(scopes[0]!.selector)
+
+  const [chosen, setChosen] = useState<Range | null>(null)
+  const dragged = useDraggedRange()
+  useEffect(() => setChosen(dragged), [dragged])
+  const { startMs, endMs } = incident
+  const range = chosen ?? { startMs: startMs - beforeMs, endMs: Math.min(startMs + afterMs, endMs ?? now) }
+
+  return (
+    <section class="box" aria-label="What changed">
+      <div class={styles.head}>
+        <h2>What changed</h2>
+        {scopes.length > 1 && (
+          <Segments
+            label="Series to compare"
+            value={selector}
+            choose={setSelector}
+            options={scopes.map((scope) => [scope.selector, scope.name] as const)}
+          />
+        )}
+      </div>
+      <LoadBoundary>
+        <ChangeList {...{ selector, range }} shownMax={5} choose={(startMs, endMs) => setChosen({ startMs, endMs })} />
+      </LoadBoundary>
+      {chosen !== null && (
+        <Button kind="link" onClick={() => setChosen(null)}>
+          Back to the start of the incident
+        </Button>
+      )}
+    </section>
+  )
+}

@@ -1,0 +1,29 @@
+// The sets of series in which changes are looked for around an alert, from the narrowest to all series.
+import { machineOf } from '../../../../protocols/http/target-events.ts'
+import { equalMatchers, escapedRegex, selectorText } from '../alerts/matchers.ts'
+import type { LabelSet } from '../text.ts'
+
+/** `selector` is '' for all series. */
+export type Scope = Readonly<{ name: string; selector: string }>
+
+export function scopesOf(labels: LabelSet): Scope[] {
+  const scopes: Scope[] = []
+  const addLabel = (name: string, label: string): void => {
+    if (!(label in labels)) return
+    // Names of pods and services are unique only within their namespace
+    const own = Object.entries(labels).filter(([one]) => one === label || one === 'namespace')
+    scopes.push({ name, selector: selectorText(equalMatchers(Object.fromEntries(own))) })
+  }
+
+  // The `instance` of an alert about a pod is often that of kube-state-metrics
+  if ('pod' in labels) addLabel('Pod', 'pod')
+  else if (machineOf(labels) !== '') scopes.push({ name: 'Machine', selector: machineSelector(machineOf(labels)) })
+
+  if ('service' in labels) addLabel('Service', 'service')
+  else addLabel('Job', 'job')
+  addLabel('Namespace', 'namespace')
+  return [...scopes, { name: 'Everything', selector: '' }]
+}
+
+const machineSelector = (machine: string): string =>
+  selectorText([{ name: 'instance', value: `${escapedRegex(machine)}(:[0-9]+)?`, isRegex: true, isEqual: true }])
