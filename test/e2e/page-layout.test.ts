@@ -22,6 +22,7 @@ const views = {
     '?g0.expr=sum(up)&g0.tab=explain',
   ],
   explore: ['', '?metric=node_cpu_seconds_total&from=now-RANGE&to=now'],
+  changes: ['?from=now-RANGE&to=now'],
   dashboard: ['?uid=promhive-machine&var-instance=MACHINE&from=now-RANGE&to=now', '?uid=layout&from=now-RANGE&to=now'],
   notifications: ['', '?view=history', '?view=route'],
   'tsdb-status': ['', '?view=series'],

@@ -65,6 +65,8 @@ async function queries(ask: Ask): Promise<void> {
   await ask('GET /api/promhive/diagnosis', { query: 'up' })
   await ask('GET /api/promhive/query_parts', { query: 'sum(up)' })
   await ask('GET /api/promhive/query_plan', { query: 'sum(up)' })
+  const end = Math.floor(Date.now() / 1000)
+  await ask('GET /api/promhive/changes', { start: String(end - 600), end: String(end), 'match[]': 'up', limit: '1' })
   await ask('GET /api/promhive/queries')
   await ask('POST /api/promhive/queries/stop', { id: '999999' }, { status: 404 })
   await ask('GET /api/promhive/cardinality/growth', { focusLabel: 'job' })

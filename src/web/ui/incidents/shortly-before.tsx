@@ -3,6 +3,7 @@
 import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { rangeBefore, type NearbyEvent } from '../../../../protocols/http/target-events.ts'
 import { EventList } from './event-list.tsx'
+import { EventsBefore } from './events-before.tsx'
 import { useNearby } from './nearby-events.ts'
 import styles from './incident-timeline.module.css'
 
@@ -23,7 +24,7 @@ export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { inci
       {related.length + elsewhere.length === 0 && state === 'current' && answer.gaps.length === 0 && (
         <p class="quiet">No restarts, configuration changes, failed targets or other alerts in the half hour before.</p>
       )}
-      <EventList events={related} shownMax={6} keeps="last" />
+      <EventsBefore events={related} labels={labels} />
       {elsewhere.length > 0 && <h3 class={styles.phase}>Elsewhere</h3>}
       <EventList events={elsewhere} shownMax={4} keeps="last" />
       {justAfter.length > 0 && <h3 class={styles.phase}>Just after it began</h3>}

@@ -8,6 +8,7 @@ import { CopyButton } from '../parts/copy-button.tsx'
 import { hasAlertmanager, showsAlertmanager, useFlags } from '../server/flags.ts'
 import { timeText } from '../text.ts'
 import { EventList, recordedEvents, type ShownEvent } from './event-list.tsx'
+import { EventsBefore } from './events-before.tsx'
 import { exactClock, formatWith, incidentLink, zoneName } from './incident-text.ts'
 import { useNearby } from './nearby-events.ts'
 import styles from './incident-timeline.module.css'
@@ -72,7 +73,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
     <>
       <CopyButton class={styles.copy} isSmall text={markdown} children="Copy as Markdown" />
       <h3 class={styles.phase}>Shortly before</h3>
-      <EventList events={before} dayMs={startMs} />
+      <EventsBefore events={before} labels={labels} dayMs={startMs} />
       {before.length === 0 && isComplete && (
         <p class="hint small">No restart, deployment or other alert here in the half hour before.</p>
       )}

@@ -1,5 +1,6 @@
 // What the pages of incidents find in samples, annotations and their addresses.
 import { expect, it } from 'vitest'
+import { closestFirst } from '../../../../src/web/ui/incidents/closest-events.ts'
 import { splitAtLinks } from '../../../../src/web/ui/incidents/links-in-text.ts'
 import { defaultRange, selectorsOf } from '../../../../src/web/ui/incidents/list-filter.ts'
 import { rangeAround } from '../../../../src/web/ui/incidents/ranges.ts'
@@ -110,4 +111,11 @@ it.each([
   ['a new one', now, null, now - hourMs / 6, 'now'],
 ])('shows the time around %s', (_, startMs, endMs, from, to) => {
   expect(rangeAround({ startMs, endMs }, now)).toEqual({ from: String(from), to: String(to) })
+})
+
+it("ranks the events of the alert's own target above later ones of its machine", () => {
+  const event = (atMs, job, port) => ({ atMs, labels: { job, instance: `web1:${port}` } })
+  const events = [event(1, 'shop', 80), event(2, 'shop', 80), event(3, 'shop', 81), event(4, 'promhive', 9090)]
+  const ranked = closestFirst(events, { alertname: 'Slow', job: 'shop', instance: 'web1:80' })
+  expect(ranked.map(({ atMs }) => atMs)).toEqual([2, 1, 3, 4])
 })

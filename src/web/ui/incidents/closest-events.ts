@@ -1,0 +1,18 @@
+// Ranks the events before an incident: first by how closely their labels match the alert's, then by their time.
+import type { LabelSet } from '../text.ts'
+
+/** Deployments that were recorded with an incident have no labels. */
+type RankedEvent = Readonly<{ atMs: number; labels?: LabelSet }>
+
+/** From the closest to the farthest. The events that match none only share the machine or the namespace. */
+const matchingLabels = ['pod', 'instance', 'service', 'job']
+
+/** @param events are related to the alert, and precede it. */
+export function closestFirst<T extends RankedEvent>(events: readonly T[], alert: LabelSet): T[] {
+  const distanceOf = ({ labels }: T): number => {
+    if (labels === undefined) return matchingLabels.length
+    const index = matchingLabels.findIndex((name) => name in alert && labels[name] === alert[name])
+    return index < 0 ? matchingLabels.length + 1 : index
+  }
+  return events.toSorted((a, b) => distanceOf(a) - distanceOf(b) || b.atMs - a.atMs)
+}

@@ -1,0 +1,31 @@
+// The related events before an incident. Of many, the closest come first, so that a deployment of the alert's own target
+// is not lost among the restarts of its neighbours.
+import type { LabelSet } from '../text.ts'
+import { closestFirst } from './closest-events.ts'
+import { EventList, type ShownEvent } from './event-list.tsx'
+import styles from './incident-timeline.module.css'
+
+const closestMax = 3
+
+type Props = Readonly<{
+  /** The oldest first. */
+  events: readonly ShownEvent[]
+  /** Of the alert. */
+  labels: LabelSet
+  /** Times of this day are shown without their date. Default: today. */
+  dayMs?: number
+}>
+
+export function EventsBefore({ events, labels, ...day }: Props) {
+  if (events.length <= closestMax) return <EventList events={events} {...day} />
+
+  const closest = closestFirst(events, labels).slice(0, closestMax)
+  return (
+    <>
+      <p class="hint small">The closest in labels and time come first.</p>
+      <EventList events={closest} {...day} />
+      <h3 class={styles.phase}>Also before it</h3>
+      <EventList events={events.filter((event) => !closest.includes(event))} shownMax={3} keeps="last" {...day} />
+    </>
+  )
+}
