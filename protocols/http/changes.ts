@@ -8,7 +8,7 @@ export type SeriesChange = Readonly<{
   metric: Readonly<Record<string, string>>
   /**
    * How far the series was from its earlier average, in units of its earlier standard deviation plus 5 % of its largest
-   * value. At least 3, which is the score of a series that only began or ended.
+   * value. At least 3, which is the score of a series that only began, ended or had one spike.
    */
   score: number
   /** The average in the baseline; null if the series has none. */

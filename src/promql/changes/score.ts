@@ -5,6 +5,9 @@
 // it fills a small part of the range, as it does just after an alert has fired. The 5 % keep tiny changes of steady
 // series out, and bound the score: a series that goes from nothing to anything scores 20.
 //
+// A series that stands out only by one step that has passed gets the lowest score. Every busy machine has such spikes,
+// but one of them may be a restart or an OOM kill.
+//
 // A series is given as its levels: a value or a rate for each step of the comparison, NaN where it has none.
 import type { Comparison } from './comparison.ts'
 
@@ -25,8 +28,26 @@ export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparis
   if (largest === 0) return 0
 
   const before = averageOf(levels, 0, baselineSteps)!
-  const deviation = distanceFrom(before, levels, 0, baselineSteps)
-  return distanceFrom(before, levels, baselineSteps, steps) / (deviation + shareOfLargest * largest)
+  const deviation = Math.sqrt(squaresFrom(before, levels, 0, baselineSteps) / countOf(levels, 0, baselineSteps))
+  const unit = deviation + shareOfLargest * largest
+  const count = countOf(levels, baselineSteps, steps)
+  const squares = squaresFrom(before, levels, baselineSteps, steps)
+
+  const score = Math.sqrt(squares / count) / unit
+  const withoutOutlier = Math.sqrt(Math.max(0, squares - outlierSquare(before, levels, baselineSteps)) / count) / unit
+  return withoutOutlier < scoreMin ? Math.min(score, scoreMin) : score
+}
+
+/** The largest squared distance from `from` on. The last level is no outlier, because its change may go on. */
+function outlierSquare(center: number, levels: Float64Array, from: number): number {
+  let largest = 0
+  let previous = 0
+  for (let k = from; k < levels.length; k++) {
+    if (Number.isNaN(levels[k])) continue
+    largest = Math.max(largest, previous)
+    previous = (levels[k]! - center) ** 2
+  }
+  return largest > previous ? largest : 0
 }
 
 /** The average of the levels [from, to); null if there are none. */
@@ -43,8 +64,8 @@ function countOf(levels: Float64Array, from: number, to: number): number {
   return count
 }
 
-function distanceFrom(center: number, levels: Float64Array, from: number, to: number): number {
+function squaresFrom(center: number, levels: Float64Array, from: number, to: number): number {
   let squares = 0
   for (let k = from; k < to; k++) if (!Number.isNaN(levels[k])) squares += (levels[k]! - center) ** 2
-  return Math.sqrt(squares / countOf(levels, from, to))
+  return squares
 }

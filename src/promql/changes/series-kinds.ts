@@ -12,6 +12,8 @@ const timestampMin = 1e9
 /** @param baselineLength the number of samples in the baseline. */
 export function isCounter(name: string, samples: SampleColumns, baselineLength: number): boolean {
   if (name.endsWith('_total')) return mayBeCounter(samples)
+  // Memory and files often only grow
+  if (name.endsWith('_bytes')) return false
 
   const { values, length } = samples
   let rises = 0

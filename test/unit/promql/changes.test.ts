@@ -67,6 +67,7 @@ const rows: [title: string, lines: string[], sentences: string[]][] = [
   ['a counter that stops', ['sent_total 0+60x29 1740x9'], ['sent_total the rate fell from 1 to 0']],
   ['a counter without its suffix', ['pgfault 1000000+120x29 1004680+1200x9'], ['pgfault the rate rose from 2 to 20']],
   ['a gauge named like a counter', [`handles_total ${alternating(10, 9, 15)} 90x9`], ['handles_total rose from 9.5 to 90']],
+  ['a size that only grows', ['heap_bytes 100+1x29 500x9'], ['heap_bytes rose from 110 to 500']],
   ['a gauge named like a count', ['thread_count 50x29 200x9'], ['thread_count rose from 50 to 200']],
 
   ['a classic histogram', [...slower, 'wait_bucket{le="1"} 0+60x29 1740x9'], ['wait the mean rose from 0.1 to 1']],
@@ -109,6 +110,15 @@ describe('the ranking', () => {
       ['new', 3, null, 1],
     ])
     expect(compared).toBe(4)
+  })
+
+  it('has a spike last, unless it is at the end of the range', () => {
+    const { result } = changesOf(['passed 0x33 9 0x4', 'going_on 0x38 9', 'lasted 0x33 9 9 0x3'])
+    expect(result.map(({ metric, score }) => `${metric.__name__} ${score.toFixed(1)}`)).toEqual([
+      'lasted 8.9',
+      'going_on 6.3',
+      'passed 3.0',
+    ])
   })
 
   it('applies the limit, and lists a series of several selectors once', () => {
