@@ -25,9 +25,9 @@ function changesOf(lines: string[], { shards = 1, isOlder = false, isGrouped = f
   }
 
   const selectors = match.map((text) => parseMetricSelector(text).matchers)
-  const { query, changes, timeMs } = changesQuery({ ...times, selectors, isGrouped })
+  const { query, ranking, timeMs } = changesQuery({ ...times, selectors, isGrouped })
   const grid = { startMs: timeMs, endMs: timeMs, stepMs: 0, lookbackMs: 5 * minuteMs }
-  const request = { query, changes, limit, form: 'json', promql: promqlFeatures([]), ...grid }
+  const request = { query, ranking, limit, form: 'json', promql: promqlFeatures([]), ...grid }
   const budget = new Budget({ samplesMax: 1e6 })
   const results = planOf(request, () => {}).leaves.flatMap(({ leaf }) =>
     storages.map((storage) => {
@@ -35,7 +35,7 @@ function changesOf(lines: string[], { shards = 1, isOlder = false, isGrouped = f
       return unpackLeafResult(packLeafResult(result).message)
     }),
   )
-  return finishSteps(changesSteps(request, changes, results, budget))
+  return finishSteps(changesSteps(request, ranking, results, budget))
 }
 
 function sentencesOf(lines: string[], options = {}) {
