@@ -1,4 +1,4 @@
-// Nodes before 0.9 ignore the comparison of a leaf, and return its raw samples. The coordinator then makes the profiles.
+// Nodes before 0.9 ignore the comparison of a leaf, and return its raw samples. The coordinator makes the profiles.
 // Raw samples have no staleness markers, so a series counts as ended only when it has missed some samples.
 import type { SeriesSet } from '../../core/model/samples.ts'
 import type { RawSeries } from '../leaf/leaf-result.ts'

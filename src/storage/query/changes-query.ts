@@ -1,4 +1,4 @@
-// The query behind "what changed" (src/promql/changes/). It is planned as a range selector for each of its selectors, so
+// The query for "what changed" (src/promql/changes/). It is planned as a range selector for each of its selectors, so
 // it reads what any query reads, within the same limits. But its leaves return profiles instead of samples, and the
 // coordinator ranks these instead of evaluating an expression.
 import type { Changes, SeriesChange } from '../../../protocols/http/changes.ts'
@@ -23,7 +23,7 @@ const comparedSeries: readonly Matcher[] = [
   { name: metricNameLabel, kind: '!~', value: 'ALERTS|ALERTS_FOR_STATE' },
   equals('le', ''),
 ]
-/** The memory of an entry of the response, as objects and as text: for each of its values, and for each label's text. */
+/** The memory of an entry of the response, as objects and as text: for each of its values, and for each label text. */
 const bytesPerValue = 64
 const bytesPerLabelText = 128
 

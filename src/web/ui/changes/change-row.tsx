@@ -48,7 +48,7 @@ function formatOf({ metric, quantity }: SeriesChange): (value: number) => string
   return (value) => (unit === '' ? shortNumber(value, 3) : withUnit(value, unit))
 }
 
-/** Steps that are shorter than the scrape interval have no value. They repeat the previous one, so the line is whole. */
+/** Steps shorter than the scrape interval have no value. They repeat the previous one, so the line is whole. */
 function pointsOf({ values }: SeriesChange, timesMs: readonly number[]): Point[] {
   const filled = values.flatMap((value, step) => (value === null ? [] : step))
   const usualDistance = smallest(filled.slice(1).map((step, i) => step - filled[i]!))

@@ -1,4 +1,4 @@
-// The related events before an incident. Of many, the closest come first, so that a deployment of the alert's own target
+// The related events before an incident. Of many, the closest come first, so that a deployment of the alert's target
 // is not lost among the restarts of its neighbours.
 import type { LabelSet } from '../text.ts'
 import { closestFirst } from './closest-events.ts'
