@@ -1,4 +1,4 @@
-// The query for "what changed" (src/promql/changes/). It is planned as a range selector for each of its selectors, so
+// The query for "what changed" (src/promql/changes/). It plans a range selector for each of its selectors, so
 // it reads what any query reads, within the same limits. But its leaves return profiles instead of samples, and the
 // coordinator ranks these instead of evaluating an expression.
 import type { Changes, SeriesChange } from '../../../protocols/http/changes.ts'
