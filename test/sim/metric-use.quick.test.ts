@@ -16,6 +16,7 @@ import { UseTable } from '../../src/storage/metric-use/use-table.ts'
 import { shardsQueryable } from '../../src/storage/query/shards-queryable.ts'
 import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { usageOperations } from '../../src/storage/shards/shared/usage-operations.ts'
+import { rulesOf } from '../support/storage/retention-rules.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
@@ -25,7 +26,8 @@ const language = queryLanguage(stableFeatures)
 const file = '/use/promhive/metric-use.json'
 
 /** A server that has one series of each metric, in the job that precedes a slash. */
-async function server(metrics, { workers = 1, rules = [], shown = [], endpoints = [], hive = null } = {}) {
+async function server(metrics, options = {}) {
+  const { workers = 1, rules = [], shown = [], endpoints = [], hive = null, retention = {} } = options
   const disk = simulatedDisk(seededRng(1))
   const world = new StorageWorld(disk, startMs, { ...smallWorld, chunkRangeMs: 7_200_000, workers })
   const warnings = []
@@ -53,6 +55,7 @@ async function server(metrics, { workers = 1, rules = [], shown = [], endpoints 
       ruleGroups: () => [{ rules }],
       endpoints: () => endpoints,
       retentionMs: () => 15 * dayMs,
+      retentionRules: () => rulesOf(retention).rules,
       dashboards: async (names) => names.map((name) => (shown.includes(name) ? ['Board'] : [])),
       sizes: async () => new Map(metrics.map((text) => [text.split('/').at(-1), { series: 1, bytes: 100 }])),
     })
@@ -194,6 +197,13 @@ describe('unused metrics', () => {
       { name: 'pause', names: ['pause', 'pause_count', 'pause_sum'], bytes: 300 },
       { name: 'cpu_count', names: ['cpu_count'], bytes: 100 },
     ])
+  })
+
+  it('does not list what a retention rule keeps longer by its name', async () => {
+    const retention = { short: '3d', '{__name__=~"slo:.*"}': '2y', '{job="a"}': '1y', '': '30d' }
+    const one = await server(['short', 'slo:yearly', 'idle'], { retention })
+    await one.observe(7)
+    expect(await one.unused()).toEqual(['idle', 'short'])
   })
 
   it('names the endpoints of remote write that may get a metric', async () => {

@@ -148,6 +148,7 @@ function cardinalityBackend(
       ruleGroups: () => deps.loaded().groups,
       endpoints: () => deps.loaded().config.remoteWrite,
       retentionMs: () => (deps.settings.hasHistory ? null : deps.storage().settings.blocks.retentionMs),
+      retentionRules: () => deps.loaded().retention?.rules ?? [],
       dashboards,
       sizes,
     })

@@ -9,6 +9,7 @@ import { largest, smallest } from '../../core/base/extremes.ts'
 import { compareText, metricNameLabel } from '../../core/model/labels.ts'
 import { equals, type Matcher } from '../../core/model/matcher.ts'
 import { compileMatchers } from '../../core/model/matching.ts'
+import type { RetentionRule } from '../../core/model/retention-rules.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { forwarding } from '../../storage/metric-use/forwarding.ts'
 import { familiesOf, isAboutHealth, isGenerated } from '../../storage/metric-use/metric-kinds.ts'
@@ -32,6 +33,7 @@ export type MetricUseDependencies = Readonly<{
   dashboards: (metrics: readonly string[]) => Promise<readonly (readonly string[])[]>
   /** The general retention time, where 0 means no limit. Null if the server cannot have retention rules. */
   retentionMs: () => number | null
+  retentionRules: () => readonly RetentionRule[]
   /** What this node stores of each metric. */
   sizes: (signal: Cancellation) => Promise<ReadonlyMap<string | number, Readonly<{ series: number; bytes: number }>>>
 }>
@@ -110,8 +112,9 @@ export class MetricUseReports {
   /** The families of which no query, rule or dashboard reads any part. */
   async #unusedOf(rows: readonly MetricUseRow[]): Promise<Family[]> {
     const rulesReading = this.#ruleReaders()
+    const isKeptLonger = keptLongerTest(this.#deps.retentionRules())
     const isCandidate = (row: MetricUseRow): boolean =>
-      isUnread(row) && !isAboutHealth(row.name) && rulesReading(row.name).length === 0
+      isUnread(row) && !isAboutHealth(row.name) && !isKeptLonger(row.name) && rulesReading(row.name).length === 0
     const candidates = Array.from(familiesOf(rows), ([name, members]) => ({ name, rows: members })).filter((family) =>
       family.rows.every(isCandidate),
     )
@@ -177,6 +180,17 @@ function templateSelectors(rule: RuleOptions): Matcher[][] {
     .filter((text) => text.includes('{{') && /\bquery\b/.test(text))
     .flatMap((text) => text.match(/[\w:]+/g) ?? [])
   return Array.from(new Set(words), (word) => [equals(metricNameLabel, word)])
+}
+
+/**
+ * Whether a retention rule names a metric to spare it a later, shorter rule. Such a metric may be read once a year, and
+ * the offered rule would override that one.
+ */
+function keptLongerTest(rules: readonly RetentionRule[]): (metric: string) => boolean {
+  const names = rules
+    .filter(({ matchers, timeMs }, i) => namesMetrics(matchers) && rules.slice(i).some((one) => one.timeMs < timeMs))
+    .map(({ matchers }) => compileMatchers(matchers.filter(({ name }) => name === metricNameLabel)))
+  return (metric) => names.some((matchers) => matchers.every((matcher) => matcher.matches(metric)))
 }
 
 /** Three days let a user look on Monday at what happened on Friday. */
