@@ -97,6 +97,7 @@ describe.each([1, 3])('with %i workers', (workers) => {
     ['an error of the new steps', 'load * on () group_left () new', [sample('new', 'a', 41), sample('new', 'b', 41)]],
     ['series that differ in their names', 'last_over_time(load[1m]) and delta({job="x"}[3m])', []],
     ['the same in a subquery', 'count_over_time((old or next)[1m:30s])', []],
+    ['the same after a count by name', 'max_over_time(count by (__name__) ({job="x"})[1m:30s])', []],
   ])('the response has %s', async (_, query, added) => {
     const client = await open(workers)
     await client.write(during(8, 12).map((minutes) => sample('old', 'x', minutes)))

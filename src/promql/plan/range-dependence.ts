@@ -90,10 +90,12 @@ function mayMixNames(expression: Node, { leaves }: Plan): boolean {
     })
 }
 
-/** Whether an aggregation in a leaf returns series of several names. Only topk and bottomk have a `k`. */
+/** Whether an aggregation in a leaf may return series of several names. Only topk and bottomk have a `k`. */
 function keepsNames(node: Node & { kind: 'leaf' }, leaves: Plan['leaves']): boolean {
   const { sameName, aggregates } = leaves[node.leaf]!.leaf
-  return !sameName && aggregates[node.part]!.k > 0
+  const { k, grouping, without } = aggregates[node.part]!
+  const groupsByName = !without && grouping.some(isMetadataLabel)
+  return groupsByName || (!sameName && k > 0)
 }
 
 /** The nodes and all their descendants, each once. */
