@@ -22,6 +22,8 @@ import { absent, type Vector } from './vector.ts'
 /** Each value is looked up in the index of each block, which pays only if the selector finds far more series. */
 const seriesPerValueMin = 4
 const valuesMax = 256
+/** For all values together. A longer pattern is slow to compile, and a far longer one would fail the query. */
+const charactersMax = 32 << 10
 /** Fewer series are read as fast as a matcher is made. */
 const seriesMin = 32
 
@@ -104,9 +106,7 @@ function matcherFor(vector: Vector, names: readonly string[], countMax: number):
     const values = new Set<string>()
     for (let i = 0; i < vector.length; i++)
       if (values.add(labelValue(vector.labels[i]!, name)).size > countMax) return null
-    // An index cannot look up the series without a label, and a pattern must be valid text
-    const canLookUp = values.values().every((value) => value !== '' && value.isWellFormed())
-    if (canLookUp && values.size > (best?.values.size ?? 0)) best = { name, values }
+    if (values.size > (best?.values.size ?? 0) && canLookUp(values)) best = { name, values }
   }
   if (best === null) return null
 
@@ -115,6 +115,12 @@ function matcherFor(vector: Vector, names: readonly string[], countMax: number):
   if (values.length === 1) return { name: best.name, kind: '=', value: values[0]! }
   const literals = values.map((value) => value.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&'))
   return { name: best.name, kind: '=~', value: literals.join('|') }
+}
+
+/** An index cannot look up the series without a label, and a pattern must be valid text of a moderate length. */
+function canLookUp(values: ReadonlySet<string>): boolean {
+  const characters = values.values().reduce((sum, value) => sum + value.length, 0)
+  return characters <= charactersMax && values.values().every((value) => value !== '' && value.isWellFormed())
 }
 
 /**

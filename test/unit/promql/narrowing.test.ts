@@ -112,6 +112,13 @@ it.each([0, 360_000])('reads only the series that can match, and explains that, 
   expect(explained.root.inputs[0].inputs[0]).toMatchObject({ operation: 'x_total', narrowedBy: 'pod=~"p1|p2"' })
 })
 
+it('makes no pattern of very long values, which may be too large to compile', () => {
+  const long = ['a', 'b'].map((letter) => `info{pod="${letter.repeat(20_000)}",node="a"} 1x12`)
+  const { outcome, matchers } = run(join, [sourceOf([...everyday, ...long])], { narrows: true })
+  expect(outcome.series).toHaveLength(4)
+  expect(matchers.size).toBe(0)
+})
+
 it.each([
   ['a histogram in an open chunk', [`x_total{pod="q"} _x9 1 2 ${histograms}x1`], 'mix of histograms and floats'],
   ['a histogram in a full chunk', [`x_total{pod="q"} _x5 ${histograms}x1 1 2 3`], 'mix of histograms and floats'],
