@@ -147,7 +147,7 @@ function overRounds(rounds) {
 /** Prints each server's figure, and its ratio to that of the first. */
 function report(what, figures) {
   const cells = figures.map(
-    (figure, i) => figure.toPrecision(4) + (i === 0 ? '' : ` (${(figure / figures[0]).toPrecision(2)})`),
+    (figure, i) => figure.toFixed(1) + (i === 0 ? '' : ` (${(figure / figures[0]).toPrecision(2)})`),
   )
   console.log([what, ...cells].join(' | '))
 }
