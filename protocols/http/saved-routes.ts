@@ -1,5 +1,5 @@
 // The response of /alertmanager/api/promhive/config, for the page that edits a tenant's routes and receivers.
-import type { VersionData } from './dashboard-edits.ts'
+import type { VersionData } from './dashboards/edits.ts'
 
 /** A saved Alertmanager configuration, with the keys of Mimir's API. */
 export type SavedRoutesParts = Readonly<{

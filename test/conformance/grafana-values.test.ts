@@ -1,7 +1,7 @@
 // Seeded comparison of units, reducers, mappings, names and dates with @grafana/data. The lists are the library's.
 import { afterEach, expect, it, vi } from 'vitest'
-import { reducerTitle } from '../../protocols/http/dashboard-reducers.ts'
-import { isDateFormat } from '../../protocols/http/dashboard-syntax.ts'
+import { reducerTitle } from '../../protocols/http/dashboards/reducers.ts'
+import { isDateFormat } from '../../protocols/http/dashboards/syntax.ts'
 import { itemsOf, singlesOf, thresholdColor, valueText } from '../../src/web/ui/dashboard/fields.ts'
 import { reduced } from '../../src/web/ui/dashboard/reduce.ts'
 import { withUnit } from '../../src/web/ui/dashboard/units.ts'

@@ -1,6 +1,6 @@
 // Lists the obstacles to a move from Prometheus to Promhive, for a trial's report: flags, settings and parts of
 // dashboards that would not work as before. Flags are named without their values, which may be secret.
-import type { DashboardData } from '../../../protocols/http/dashboards.ts'
+import type { DashboardData } from '../../../protocols/http/dashboards/dashboards.ts'
 import type { Remark } from '../../../protocols/http/trial.ts'
 import { configFeatures, readFeatures } from '../../config/features.ts'
 import { parseConfig } from '../../config/prometheus-config.ts'

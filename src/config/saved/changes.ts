@@ -1,6 +1,6 @@
 // What all changes of saved documents have in common: they wait for each other, and are refused if their author saw an
 // older version.
-import type { VersionData } from '../../../protocols/http/dashboard-edits.ts'
+import type { VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import type { Version } from '../../../protocols/bus/document-messages.ts'
 
 export interface Sharing {

@@ -1,5 +1,5 @@
 // The saved documents of one kind, each with an owner and a name. The store does not look into their texts.
-import type { VersionData } from '../../../protocols/http/dashboard-edits.ts'
+import type { VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { limits } from '../../core/base/limits.ts'

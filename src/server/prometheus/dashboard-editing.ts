@@ -12,8 +12,8 @@ import { versionOf } from '../../config/saved/history.ts'
 import { checkUid, DashboardStore, refusal } from '../../web/dashboards/store.ts'
 import type { SavedDocuments } from './saved-documents.ts'
 import { documentKeyOf } from '../../web/dashboards/tenant-files.ts'
-import { tenantUid } from '../../../protocols/http/dashboards.ts'
-import type { DashboardChange } from '../../../protocols/http/dashboard-edits.ts'
+import { tenantUid } from '../../../protocols/http/dashboards/dashboards.ts'
+import type { DashboardChange } from '../../../protocols/http/dashboards/edits.ts'
 
 type Directory = Readonly<{ directory: string; files: DashboardFiles }>
 

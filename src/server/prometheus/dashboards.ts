@@ -13,7 +13,7 @@ import { jobSources } from './job-sources.ts'
 import { versionOf } from '../../config/saved/history.ts'
 import type { SavedDocuments } from './saved-documents.ts'
 import { documentKeyOf, tenantFiles } from '../../web/dashboards/tenant-files.ts'
-import { splitTenantUid } from '../../../protocols/http/dashboards.ts'
+import { splitTenantUid } from '../../../protocols/http/dashboards/dashboards.ts'
 import type { Scope } from '../../core/model/scope.ts'
 
 export type DashboardDependencies = DashboardSource &

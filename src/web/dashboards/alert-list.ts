@@ -1,5 +1,5 @@
 // Reads the options of a panel that lists alerts.
-import type { AlertListOptions } from '../../../protocols/http/dashboards.ts'
+import type { AlertListOptions } from '../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf, recordOf, textOf, textsOf, type Json } from './json.ts'
 
 /** By Grafana's numbers. */

@@ -1,6 +1,6 @@
 // Annotations of a dashboard: queries whose results are marks in its graphs.
 // Those that people write in Grafana lie in its database, not in the file.
-import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
+import type { AnnotationData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 import type { SourceOf } from './sources.ts'
 

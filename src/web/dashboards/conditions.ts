@@ -1,6 +1,6 @@
 // Reads the conditions under which a row, tab or panel is shown: the "conditional rendering" of Grafana's new format.
 // Rules on variables and on the length of the time range are supported; those on the presence of data are not.
-import type { ConditionData } from '../../../protocols/http/dashboards.ts'
+import type { ConditionData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
 /** A list with the converted rule; empty if the rule is not supported. */

@@ -1,5 +1,5 @@
 // Converts a dashboard in any format that Grafana ever wrote into the format that the web application draws.
-import type { CalendarData, DashboardData } from '../../../protocols/http/dashboards.ts'
+import type { CalendarData, DashboardData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { annotationsOf } from './annotations.ts'
 import { withInputs, withLibraryModel } from './exports.ts'
 import { linkOf } from './fields.ts'

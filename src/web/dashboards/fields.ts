@@ -1,7 +1,7 @@
 // Converts the `fieldConfig` of a Grafana panel, which says how the values of a field (a series or a table column) are
 // shown. Its `defaults` apply to all fields, and each of its `overrides` to those that a matcher selects. Both become
 // `FieldData`.
-import type { FieldData, LinkData, MappingData, OverrideData } from '../../../protocols/http/dashboards.ts'
+import type { FieldData, LinkData, MappingData, OverrideData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { defined, listOf, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 
 /** A setting that the file lacks stays undefined, so that an override changes only what it names. */

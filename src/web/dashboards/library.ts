@@ -9,7 +9,7 @@ import {
   type DashboardData,
   type DashboardList,
   type ListedDashboard,
-} from '../../../protocols/http/dashboards.ts'
+} from '../../../protocols/http/dashboards/dashboards.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { isInaccessible } from '../../core/base/file-errors.ts'
 import { limits } from '../../core/base/limits.ts'

@@ -7,7 +7,7 @@ import {
   type PanelData,
   type PanelKind,
   type PanelOptions,
-} from '../../../protocols/http/dashboards.ts'
+} from '../../../protocols/http/dashboards/dashboards.ts'
 import { alertListOf } from './alert-list.ts'
 import { conditionOf } from './conditions.ts'
 import { fieldOf, linkOf, overrideOf, unknownMatchers } from './fields.ts'

@@ -2,7 +2,7 @@
 //
 // A data source has a kind (sources.ts): `own` is this server, `other` is not a Prometheus, `mixed` lets each query
 // choose, `panel` reuses another panel's results, and '' is unknown. Grafana calls a query a target.
-import type { QueryData } from '../../../protocols/http/dashboards.ts'
+import type { QueryData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf, recordsOf, textOf, type Json } from './json.ts'
 import type { SourceOf } from './sources.ts'
 

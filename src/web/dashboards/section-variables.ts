@@ -1,7 +1,7 @@
 // In Grafana's new format, sections (rows and tabs) have variables of their own. They become variables of the whole
 // dashboard, because all tabs are shown on one page. If a different variable already has the name, the section's
 // variable gets a suffix (`job` becomes `job_3`), and the references within the section are rewritten.
-import { variableReference } from '../../../protocols/http/dashboard-syntax.ts'
+import { variableReference } from '../../../protocols/http/dashboards/syntax.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
 /** The names of a section's variables, by their names in the file. */

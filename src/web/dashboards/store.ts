@@ -5,7 +5,7 @@
 //   new dashboard                   goes to --web.dashboards if possible    is a saved file
 //
 // Saved files are in the data directory. In a hive, all nodes have them (src/replication/documents.ts).
-import type { DashboardChange as Change, VersionData } from '../../../protocols/http/dashboard-edits.ts'
+import type { DashboardChange as Change, VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { limits } from '../../core/base/limits.ts'

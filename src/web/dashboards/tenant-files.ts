@@ -1,5 +1,5 @@
 // Presents the saved dashboards of tenants to the library as files. The name of such a document is the dashboard's uid.
-import { splitTenantUid, tenantUid } from '../../../protocols/http/dashboards.ts'
+import { splitTenantUid, tenantUid } from '../../../protocols/http/dashboards/dashboards.ts'
 import type { DocumentKey, DocumentStore } from '../../config/saved/store.ts'
 import type { DashboardFiles } from './library.ts'
 

@@ -1,5 +1,5 @@
 // Converts the template variables of a Grafana dashboard for the web application, in the order of the file.
-import type { OptionData, VariableData } from '../../../protocols/http/dashboards.ts'
+import type { OptionData, VariableData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 import type { SourceOf } from './sources.ts'
 

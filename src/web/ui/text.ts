@@ -1,6 +1,6 @@
 // Formats numbers, times and labels for users, and builds links to pages. It also decides in which time zone times are
 // shown.
-import type { CalendarData } from '../../../protocols/http/dashboards.ts'
+import type { CalendarData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { nowMs } from './server/clock.ts'
 import { remember, remembered } from './browser/remembered.ts'
 

@@ -2,8 +2,8 @@
 // need not be the one that a browser would choose. It only has to select some series.
 //
 // A trial runs these queries in the engines of Promhive and Prometheus, and compares the results (../query-rounds.ts).
-import { variableReference } from '../../../../protocols/http/dashboard-syntax.ts'
-import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
+import { variableReference } from '../../../../protocols/http/dashboards/syntax.ts'
+import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { parseDuration, printDuration } from '../../../core/model/duration.ts'
 import type { Prometheus } from '../source/prometheus.ts'
 import type { QueryRange } from './expressions.ts'

@@ -1,7 +1,7 @@
 // Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries, counts of
 // alerts and targets, dashboards with data, replicas, and the embedded Alertmanager.
 import { hasLeft } from '../../../../protocols/http/node-states.ts'
-import type { ListedDashboard } from '../../../../protocols/http/dashboards.ts'
+import type { ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { AlertCounts } from '../../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../../core/base/cancel.ts'

@@ -11,7 +11,7 @@
 // `rearranged` also moves one panel, and `inserted` adds one. `allPanels` lists panels and rows in the order of the
 // page, and `pathOf` gives the path of each. These are copies, so edits look up the original by its path.
 // `objectAt` and `listAt` create a missing value; `recordOf` and `listOf` only read.
-import type { RepeatChange, VariableType } from '../../../../protocols/http/dashboard-edits.ts'
+import type { RepeatChange, VariableType } from '../../../../protocols/http/dashboards/edits.ts'
 import {
   bottomOf,
   compacted,
@@ -19,7 +19,7 @@ import {
   inserted,
   rearranged,
   type Place,
-} from '../../../../protocols/http/dashboard-grid.ts'
+} from '../../../../protocols/http/dashboards/grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { pathOf } from '../panel-paths.ts'
 import { allPanels } from '../rows.ts'

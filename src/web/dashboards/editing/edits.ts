@@ -8,7 +8,7 @@ import type {
   DashboardSettings,
   DraftRequest,
   EditedPanel,
-} from '../../../../protocols/http/dashboard-edits.ts'
+} from '../../../../protocols/http/dashboards/edits.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import { documentsOf, withoutBom } from '../documents.ts'

@@ -2,8 +2,8 @@
 // and resource-format.ts. A format changes the parsed JSON in place, and keeps all keys that it does not know.
 //
 // A path locates a panel in the JSON, such as `panels/3` or `elements/panel-3`. A `Place` is [x, y, width, height].
-import type { RepeatChange, VariableType } from '../../../../protocols/http/dashboard-edits.ts'
-import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
+import type { RepeatChange, VariableType } from '../../../../protocols/http/dashboards/edits.ts'
+import type { Place } from '../../../../protocols/http/dashboards/grid.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { numberOf, recordOf, type Json } from '../json.ts'
 

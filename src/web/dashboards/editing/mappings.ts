@@ -1,5 +1,5 @@
 // Writes value mappings. The editor has a flat list of them, whereas one entry of the file may map several values.
-import type { MappingData } from '../../../../protocols/http/dashboards.ts'
+import type { MappingData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { mappingsOf } from '../fields.ts'
 import { numberOf, recordOf, type Json } from '../json.ts'
 import type { Mutable } from './format.ts'

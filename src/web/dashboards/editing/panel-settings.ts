@@ -1,6 +1,6 @@
 // Writes the settings of a panel into the fields that Grafana has for them.
-import type { PanelChange } from '../../../../protocols/http/dashboard-edits.ts'
-import type { ThresholdData } from '../../../../protocols/http/dashboards.ts'
+import type { PanelChange } from '../../../../protocols/http/dashboards/edits.ts'
+import type { ThresholdData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf, recordsOf } from '../json.ts'
 import { defaultsOf, objectAt, type EditablePanel } from './format.ts'
 import { withMappings } from './mappings.ts'

@@ -13,7 +13,7 @@
 //
 // The grid functions lay out the panels of one grid: `compacted` removes vertical gaps and overlaps, `rearranged` also
 // moves one panel, and `inserted` adds one. `objectAt` and `listAt` create a missing value; `recordOf` only reads.
-import type { RepeatChange, VariableType } from '../../../../protocols/http/dashboard-edits.ts'
+import type { RepeatChange, VariableType } from '../../../../protocols/http/dashboards/edits.ts'
 import {
   bottomOf,
   compacted,
@@ -21,7 +21,7 @@ import {
   inserted,
   rearranged,
   type Place,
-} from '../../../../protocols/http/dashboard-grid.ts'
+} from '../../../../protocols/http/dashboards/grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import {
   cannotEdit,

@@ -1,7 +1,7 @@
 // Finds the options in a Grafana file that Promhive does not apply, by comparing them with rules for the supported
 // values. Callers turn the findings into remarks, which tell the viewer what a panel does not show.
-import { reducerNamed } from '../../../../protocols/http/dashboard-reducers.ts'
-import { isDateFormat } from '../../../../protocols/http/dashboard-syntax.ts'
+import { reducerNamed } from '../../../../protocols/http/dashboards/reducers.ts'
+import { isDateFormat } from '../../../../protocols/http/dashboards/syntax.ts'
 import { recordOf, textOf } from '../json.ts'
 
 /**

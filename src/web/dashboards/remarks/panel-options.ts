@@ -1,7 +1,7 @@
 // The options of each kind of panel, from Grafana's schema. Each one is applied, only cosmetic, or has a rule for its
 // supported values (`off`: only false). For any other option or value, the panel shows a remark that it is not applied,
 // so a new option of Grafana cannot go unnoticed.
-import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
+import type { PanelKind } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf } from '../json.ts'
 import { any, anything, off, oneOf, reducer, type Rules } from './options.ts'
 

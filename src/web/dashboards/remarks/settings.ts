@@ -2,8 +2,8 @@
 // panel lists the returned phrases after "not shown:". Settings that only change its look are not reported.
 //
 // A rule says which values of a setting are supported (options.ts).
-import { dateMath, isDateFormat } from '../../../../protocols/http/dashboard-syntax.ts'
-import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
+import { dateMath, isDateFormat } from '../../../../protocols/http/dashboards/syntax.ts'
+import type { PanelKind } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { isSavedSelection, propertiesOf } from '../fields.ts'
 import { listOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { anything, off, oneOf, reducer, unsupported, type Rule, type Rules } from './options.ts'

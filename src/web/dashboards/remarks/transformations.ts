@@ -2,7 +2,7 @@
 //
 // Each option has a rule for its supported values (options.ts). Anything else gets a remark, which tells the viewer
 // what the panel does not show.
-import type { TransformationData } from '../../../../protocols/http/dashboards.ts'
+import type { TransformationData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { recordOf, textOf, type Json } from '../json.ts'
 import { any, anything, dateFormat, off, oneOf, reducer, unsupported, type Rules } from './options.ts'
 

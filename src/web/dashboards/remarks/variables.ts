@@ -1,6 +1,6 @@
 // Finds references to variables that do not get the values that Grafana would give them. Each gets a remark: a phrase
 // that the panel lists after "not shown:".
-import { isDateFormat, variableFormats, variableReference } from '../../../../protocols/http/dashboard-syntax.ts'
+import { isDateFormat, variableFormats, variableReference } from '../../../../protocols/http/dashboards/syntax.ts'
 import { recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import type { SourceOf } from '../sources.ts'
 import { keepsSavedValues, variableOf } from '../variables.ts'

@@ -1,7 +1,7 @@
 // Annotations of a dashboard: queries whose results are shown as marks in graphs.
 import { useMemo } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
-import type { AnnotationData } from '../../../../protocols/http/dashboards.ts'
+import type { AnnotationData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { callApi, gapsIn, messageOf } from '../server/api.ts'
 import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'

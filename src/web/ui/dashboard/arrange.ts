@@ -3,8 +3,8 @@
 //
 // The input is a flat list, in which a row is a panel of kind `row` that is followed by its content. The output has a
 // section for each copy of each row. A scope holds the values of variables by name.
-import { compacted, gridColumns, type Place } from '../../../../protocols/http/dashboard-grid.ts'
-import type { PanelData } from '../../../../protocols/http/dashboards.ts'
+import { compacted, gridColumns, type Place } from '../../../../protocols/http/dashboards/grid.ts'
+import type { PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { largest } from '../graphs/extremes.ts'
 import { isShown } from './conditions.ts'
 import type { Held, Scope } from './variables/variables.ts'

@@ -2,7 +2,7 @@
 // time range.
 //
 // `scope` has the current values of the variables by name.
-import type { ConditionData } from '../../../../protocols/http/dashboards.ts'
+import type { ConditionData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { durationMs } from '../time/times.ts'
 import { compile, isQuick } from './patterns/patterns.ts'
 import { allValue, valuesOf, type Scope } from './variables/variables.ts'

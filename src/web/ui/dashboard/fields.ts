@@ -7,7 +7,12 @@
 //
 // An override has settings for only the fields that it matches. A range is the minimum and maximum to which percentage
 // thresholds and colour gradients refer. `tests(pattern, text)` matches a regular expression.
-import type { FieldData, MappingData, OverrideData, PanelData } from '../../../../protocols/http/dashboards.ts'
+import type {
+  FieldData,
+  MappingData,
+  OverrideData,
+  PanelData,
+} from '../../../../protocols/http/dashboards/dashboards.ts'
 import { continuous, palettes, visible, type Theme } from './colors.ts'
 import { isNamed, nameOf, withoutPadding, type Field, type Frame } from './frames.ts'
 import { ofRow } from './links.ts'

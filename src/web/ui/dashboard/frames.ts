@@ -3,7 +3,7 @@
 //
 // A field is one column of a frame. The frame of a series has two: times and values. A series from a range query is
 // padded: it has a row for each step of the query, with null where it has no sample.
-import type { FieldData, PanelKind } from '../../../../protocols/http/dashboards.ts'
+import type { FieldData, PanelKind } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { QueryData, WireSample, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { timesOf } from '../graphs/columns.ts'
 import type { LabelSet } from '../text.ts'

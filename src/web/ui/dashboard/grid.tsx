@@ -6,7 +6,7 @@
 import { ChevronDown, ChevronRight, LayoutDashboard } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { AnnotationData, DashboardData } from '../../../../protocols/http/dashboards.ts'
+import type { AnnotationData, DashboardData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../design/button.tsx'
 import { LaterEmpty } from './later.tsx'
 import { Notice, Problem } from '../design/notice.tsx'

@@ -1,6 +1,6 @@
 // Links in a dashboard's file. Links to other dashboards lead to pages of this application. Of other links, only web
 // addresses are allowed.
-import type { LinkData } from '../../../../protocols/http/dashboards.ts'
+import type { LinkData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { webLink } from '../text.ts'
 import { inAddress, type Held, type Scope } from './variables/variables.ts'
 

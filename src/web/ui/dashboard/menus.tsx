@@ -1,7 +1,7 @@
 // The items of the menus at the top of a dashboard.
 import { Check, Download, Eye, EyeOff, Link, Monitor } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
-import type { DashboardData } from '../../../../protocols/http/dashboards.ts'
+import type { DashboardData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { copyText } from '../browser/copy.ts'
 import { MenuItem, MenuItems } from '../design/menu.tsx'
 

@@ -1,7 +1,7 @@
 // Loads marks once for all panels of a page. Marks are the events that graphs draw: restarts, new versions and firing
 // alerts. Each panel shows the marks of the targets that its queries select.
 import { useEffect, useState } from 'preact/hooks'
-import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
+import type { PanelKind } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { useLoad } from '../server/load.ts'
 import type { FoundMarks, PageMarks } from './find-marks.ts'
 import type { Mark } from './marks.ts'

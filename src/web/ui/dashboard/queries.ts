@@ -2,7 +2,7 @@
 //
 // `scope` has the values of the variables. `inExpression`, `inSettings` and `readable` insert them into PromQL,
 // settings and visible text. `filtered` adds the user's ad hoc filters to each selector.
-import type { PanelData, QueryData } from '../../../../protocols/http/dashboards.ts'
+import type { PanelData, QueryData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { filtered } from './variables/filters.ts'
 import { stepsOf, stepVariables } from './steps.ts'
 import { durationMs, timeOf, zoneOffsetMs, type RangeEdge } from '../time/times.ts'

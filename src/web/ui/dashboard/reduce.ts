@@ -1,5 +1,5 @@
 // Functions that make one value from many, with Grafana's names.
-import { reducerNamed, type ReducerId } from '../../../../protocols/http/dashboard-reducers.ts'
+import { reducerNamed, type ReducerId } from '../../../../protocols/http/dashboards/reducers.ts'
 
 export type Cell = number | string | null
 

@@ -6,7 +6,7 @@
 import { ExternalLink, LayoutDashboard, Minimize, SlidersHorizontal } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { AnnotationData, DashboardData } from '../../../../protocols/http/dashboards.ts'
+import type { AnnotationData, DashboardData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { Button, LinkButton } from '../design/button.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'

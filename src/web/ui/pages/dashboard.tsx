@@ -1,7 +1,7 @@
 // /dashboard?uid=…: loads one dashboard, and follows the changes of its file.
 import { CopyPlus, LayoutDashboard, Pencil } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { DashboardData } from '../../../../protocols/http/dashboards.ts'
+import type { DashboardData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { go, useAddress } from '../navigation/address.ts'
 import { callApi } from '../server/api.ts'
 import { nowMs } from '../server/clock.ts'

@@ -1,7 +1,7 @@
 // /dashboards: all dashboards of this server by folder, with filters for titles and tags.
 import { Boxes, Folder, LayoutDashboard, Plus, SearchX, Star, Upload } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { DashboardList, ListedDashboard } from '../../../../protocols/http/dashboards.ts'
+import type { DashboardList, ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { go, useChoices, useParameter } from '../navigation/address.ts'
 import { editsDashboards, useFlags } from '../server/flags.ts'

@@ -1,6 +1,6 @@
 // /overview, the start page: what is wrong now, what has changed, and the next step while the setup is incomplete.
 import { LayoutDashboard } from 'lucide'
-import type { ListedDashboard } from '../../../../protocols/http/dashboards.ts'
+import type { ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { LinkButton } from '../design/button.tsx'
 import { PageHeader } from '../design/page-header.tsx'

@@ -1,7 +1,7 @@
 // /rule-group?tenant=…&namespace=…&name=…: edits a saved rule group as YAML. Without `name`, it creates one.
 import { Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
-import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
+import type { VersionData } from '../../../../protocols/http/dashboards/edits.ts'
 import type { SavedGroupData } from '../../../../protocols/http/saved-rules.ts'
 import { goTo, useAddress } from '../navigation/address.ts'
 import { callApi } from '../server/api.ts'

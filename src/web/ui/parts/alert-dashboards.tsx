@@ -1,7 +1,7 @@
 // Links to dashboards about the subject of an alert, with its labels and the time before it began.
 import { LayoutDashboard } from 'lucide'
 import { useMemo } from 'preact/hooks'
-import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
+import type { DashboardList } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { equalMatchers, matchersText } from '../alerts/matchers.ts'
 import { nowMs } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'

@@ -1,7 +1,7 @@
 // Ctrl+K opens one search field for pages, earlier queries, alerts, metrics and the manual.
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { manualLink } from '../../../../protocols/http/manual.ts'
-import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
+import type { DashboardList } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import { goTo, serves } from '../navigation/address.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'

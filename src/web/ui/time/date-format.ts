@@ -1,5 +1,5 @@
 // Formats times in the chosen zone by patterns such as `YYYY-MM-DD`, which Grafana has from Moment.js.
-import { dateTokens } from '../../../../protocols/http/dashboard-syntax.ts'
+import { dateTokens } from '../../../../protocols/http/dashboards/syntax.ts'
 import { zoneOffsetMs } from './times.ts'
 
 const padded = (value: number, length: number): string => String(value).padStart(length, '0')

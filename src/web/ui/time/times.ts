@@ -1,5 +1,5 @@
 // Reads times as Grafana writes them: `now-6h`, `now/d`, milliseconds, ISO; and durations with one or several units.
-import { dateMath } from '../../../../protocols/http/dashboard-syntax.ts'
+import { dateMath } from '../../../../protocols/http/dashboards/syntax.ts'
 import { pageCalendar, timeText } from '../text.ts'
 
 const unitMs: Readonly<Record<string, number>> = {

@@ -10,8 +10,8 @@ import {
   type DraftData,
   type DraftRequest,
   type VersionData,
-} from '../../../../../protocols/http/dashboard-edits.ts'
-import type { Place } from '../../../../../protocols/http/dashboard-grid.ts'
+} from '../../../../../protocols/http/dashboards/edits.ts'
+import type { Place } from '../../../../../protocols/http/dashboards/grid.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { limits } from '../../../../core/base/limits.ts'
 import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../../../core/base/shape.ts'
@@ -21,7 +21,7 @@ import { badRequest } from '../../edge/form.ts'
 import { documentText, expectedVersionOf, ownerOf } from '../../edge/saved-documents.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
-import { splitTenantUid } from '../../../../../protocols/http/dashboards.ts'
+import { splitTenantUid } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { Scope } from '../../../../core/model/scope.ts'
 import { equals } from '../../../../core/model/matcher.ts'
 

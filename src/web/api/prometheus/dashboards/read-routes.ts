@@ -2,7 +2,7 @@
 // were written.
 import { createHash } from 'node:crypto'
 import type { RuleGroupStatus, TargetMetadata } from '../../../../../protocols/bus/status.ts'
-import type { DashboardData, DashboardList } from '../../../../../protocols/http/dashboards.ts'
+import type { DashboardData, DashboardList } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { success } from '../../edge/envelope.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { DashboardEditing } from './edit-routes.ts'

@@ -1,5 +1,5 @@
 // Saving rule groups: Mimir's ruler API, and what the web application needs besides it. Source: mimir pkg/ruler/api.go.
-import type { VersionData } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { VersionData } from '../../../../../protocols/http/dashboards/edits.ts'
 import type { SavedGroupData, SavedRuleData } from '../../../../../protocols/http/saved-rules.ts'
 import { errorCodes, PromhiveError } from '../../../../core/base/errors.ts'
 import { limits } from '../../../../core/base/limits.ts'

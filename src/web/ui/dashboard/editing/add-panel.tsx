@@ -1,7 +1,7 @@
 // The dialog of the query page that adds its expressions to a dashboard, as one panel, and saves that.
 import { useState } from 'preact/hooks'
-import type { DashboardEdit } from '../../../../../protocols/http/dashboard-edits.ts'
-import type { DashboardList } from '../../../../../protocols/http/dashboards.ts'
+import type { DashboardEdit } from '../../../../../protocols/http/dashboards/edits.ts'
+import type { DashboardList } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
 import { Choice } from '../../design/choices.tsx'

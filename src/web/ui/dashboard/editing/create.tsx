@@ -1,6 +1,6 @@
 // Dialogs that create a dashboard: an empty one, a copy, or one from a file or pasted JSON.
 import { useState } from 'preact/hooks'
-import { tenantUid, type DashboardData } from '../../../../../protocols/http/dashboards.ts'
+import { tenantUid, type DashboardData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
 import { Problem } from '../../design/notice.tsx'
 import { DropZone } from './drop-zone.tsx'

@@ -4,8 +4,8 @@
 // `replace` sets its whole JSON text, and `base` is the saved version on which the edits began.
 import { Download, Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { VersionData } from '../../../../../protocols/http/dashboard-edits.ts'
-import type { DashboardData, DashboardList } from '../../../../../protocols/http/dashboards.ts'
+import type { VersionData } from '../../../../../protocols/http/dashboards/edits.ts'
+import type { DashboardData, DashboardList } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { useApi, useApiState } from '../../server/load.ts'
 import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'

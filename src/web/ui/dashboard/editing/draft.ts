@@ -1,6 +1,6 @@
 // The unsaved state of a dashboard. Edits go to the server in order, one request at a time, and each response replaces
 // the text. The text is also kept in the browser's tab, so that it survives a reload.
-import type { DashboardEdit, DraftData } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { DashboardEdit, DraftData } from '../../../../../protocols/http/dashboards/edits.ts'
 import { isTransient } from '../../server/api.ts'
 import { draft as keptDraft, keepDraft } from '../../browser/drafts.ts'
 import { drafted, messageOf, sourceOf } from './requests.ts'

@@ -1,8 +1,8 @@
 // The editor's requests. All of them throw ApiFailure; that of a conflict has the kind `conflict`.
-import type { DashboardEdit, DraftData } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { DashboardEdit, DraftData } from '../../../../../protocols/http/dashboards/edits.ts'
 import { ApiFailure, formOf, type Parameters } from '../../server/api.ts'
 import { exchange } from '../../server/changes.ts'
-import { tenantUid } from '../../../../../protocols/http/dashboards.ts'
+import { tenantUid } from '../../../../../protocols/http/dashboards/dashboards.ts'
 
 const url = (name: string, parameters: Parameters): string =>
   `api/promhive/dashboard/${name}?${formOf(parameters).toString()}`

@@ -2,7 +2,7 @@
 import { X } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { DraftData } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { DraftData } from '../../../../../protocols/http/dashboards/edits.ts'
 import { Button } from '../../design/button.tsx'
 import { Segments } from '../../design/choices.tsx'
 import { Summary } from '../../design/disclosure.tsx'

@@ -1,7 +1,7 @@
 // The buttons on a panel that is being edited. Its handles move and resize it, by dragging or with the arrow keys.
 import { GripVertical, MoveDiagonal2, Pencil } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { gridColumns, gridHeightMax, type Place } from '../../../../../protocols/http/dashboard-grid.ts'
+import { gridColumns, gridHeightMax, type Place } from '../../../../../protocols/http/dashboards/grid.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
 import { Button } from '../../design/button.tsx'
 import type { Placed, Section } from '../arrange.ts'

@@ -1,5 +1,5 @@
 // Selects and sorts the alerts of a panel that lists them.
-import type { AlertListOptions } from '../../../../../protocols/http/dashboards.ts'
+import type { AlertListOptions } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import type { AlertsData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { readMatchers, type Matcher } from '../../alerts/matchers.ts'
 import { rankOf } from '../../alerts/severity.ts'

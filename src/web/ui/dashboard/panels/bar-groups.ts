@@ -2,7 +2,7 @@
 //
 // A frame is a table of results, and a field is one of its columns. An item is a series or column together with its
 // display settings.
-import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
+import type { PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { timeText } from '../../text.ts'
 import { type Item, valueText } from '../fields.ts'
 import type { Field, Frame } from '../frames.ts'

@@ -1,7 +1,7 @@
 // The content of a panel. The code for each kind of panel is loaded when the first of its panels comes into view.
 import type { ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { PanelData, PanelKind } from '../../../../../protocols/http/dashboards.ts'
+import type { PanelData, PanelKind } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import type { PanelAnswer } from './data.ts'
 import type { Shown } from '../queries.ts'
 import { Message } from './message.tsx'

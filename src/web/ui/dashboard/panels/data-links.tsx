@@ -1,6 +1,6 @@
 // Data links: links of a file that belong to a series or a cell, and may contain its name, labels and value.
 import type { ComponentChildren } from 'preact'
-import type { LinkData } from '../../../../../protocols/http/dashboards.ts'
+import type { LinkData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../../design/button.tsx'
 import type { Item } from '../fields.ts'
 import { followed, type Followed, type Row } from '../links.ts'

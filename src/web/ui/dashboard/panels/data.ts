@@ -1,6 +1,6 @@
 // Requests the data of a panel, while it is in view, and again as time passes.
 import { useMemo } from 'preact/hooks'
-import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
+import type { PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { isTransient, messageOf, gapsIn } from '../../server/api.ts'
 import { type Loaded, useLoadState } from '../../server/load.ts'
 import { useReportedAnswer } from '../editor-slots.ts'

@@ -3,7 +3,7 @@
 import { createPortal } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import type uPlot from 'uplot'
-import type { FieldData } from '../../../../../protocols/http/dashboards.ts'
+import type { FieldData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import type { ExemplarsData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../../design/button.tsx'
 import { Label, Labels } from '../../design/labels.tsx'

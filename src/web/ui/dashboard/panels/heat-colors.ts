@@ -1,6 +1,6 @@
 // The colour scale of a heat map.
 import { useMemo } from 'preact/hooks'
-import type { HeatColors } from '../../../../../protocols/http/dashboards.ts'
+import type { HeatColors } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { useLaterIf } from '../../navigation/later.ts'
 import { readColor } from '../colors.ts'
 import type { PageColors } from '../theme-colors.ts'

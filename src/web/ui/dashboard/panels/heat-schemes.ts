@@ -1,6 +1,6 @@
 // The colour schemes of heat maps. Loaded with the first panel that has one.
 import * as d3 from 'd3-scale-chromatic'
-import type { HeatScheme } from '../../../../../protocols/http/dashboards.ts'
+import type { HeatScheme } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import type { Theme } from '../colors.ts'
 
 const schemes = { ...d3, interpolateCubehelix: d3.interpolateCubehelixDefault }

@@ -1,8 +1,8 @@
 // The order of a legend's entries: by their names, or by one of their figures.
 //
 // A figure is a statistic of a series, which a reducer such as `max` computes. "The file" is the dashboard's JSON.
-import { reducerTitle } from '../../../../../protocols/http/dashboard-reducers.ts'
-import type { PanelOptions } from '../../../../../protocols/http/dashboards.ts'
+import { reducerTitle } from '../../../../../protocols/http/dashboards/reducers.ts'
+import type { PanelOptions } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { figureOf, type Item } from '../fields.ts'
 
 export const nameColumn = 'name'

@@ -5,7 +5,7 @@
 // dashboard's JSON.
 import { ArrowDown, ArrowUp, Link } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import type { PanelOptions } from '../../../../../protocols/http/dashboards.ts'
+import type { PanelOptions } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { choiceOf, Linked, type Linking } from './data-links.tsx'
 import { legendOrderOf, nameColumn, sortedIndexes, type LegendOrder } from './legend-order.ts'
 import type { Line } from './lines.ts'

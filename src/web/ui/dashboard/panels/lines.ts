@@ -3,7 +3,7 @@
 // An item is a series or column together with its display settings. "The file" is the dashboard's JSON. In a column,
 // null is a gap in the line. `undefined` is a time that only other queries have, across which the line continues.
 import type uPlot from 'uplot'
-import type { FieldData } from '../../../../../protocols/http/dashboards.ts'
+import type { FieldData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
 import { durationTicks } from '../../graphs/ticks.ts'
 import type { Theme } from '../colors.ts'

@@ -2,7 +2,7 @@
 import { CircleCheck, LayoutDashboard } from 'lucide'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { AlertsData } from '../../../../../protocols/http/prometheus-responses.ts'
-import type { DashboardList } from '../../../../../protocols/http/dashboards.ts'
+import type { DashboardList } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { isReliable, useApi } from '../../server/load.ts'
 import { Icon } from '../../design/icon.tsx'
 import { Labels } from '../../design/labels.tsx'

@@ -1,6 +1,6 @@
 // The menus of a panel: its own, and the data links of a value. Loaded when a menu is first opened.
 import { BellPlus, ChartLine, Download, ExternalLink, LayoutDashboard, Maximize2 } from 'lucide'
-import type { LinkData, PanelData } from '../../../../../protocols/http/dashboards.ts'
+import type { LinkData, PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { download } from '../../browser/download.ts'
 import { MenuItem, MenuItems, MenuRule } from '../../design/menu.tsx'
 import { Popover } from '../../design/popover.tsx'

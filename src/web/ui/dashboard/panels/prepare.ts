@@ -1,6 +1,6 @@
 // Turns the responses to a panel's queries into the frames that it shows. This code is loaded while the first queries
 // run.
-import type { PanelData, PanelKind } from '../../../../../protocols/http/dashboards.ts'
+import type { PanelData, PanelKind } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { itemsOf, requestPatterns, type Item } from '../fields.ts'
 import { framesOf, withPadding, type Frame } from '../frames.ts'
 import { settlePatterns } from '../patterns/patterns.ts'

@@ -1,5 +1,5 @@
 // The properties that all kinds of panels get.
-import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
+import type { PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import type { Mark } from '../marks.ts'
 import type { PanelAnswer } from './data.ts'
 import type { Linking } from './data-links.tsx'

@@ -5,8 +5,8 @@
 // display settings.
 import { ChevronDown, ChevronUp } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import { reducerTitle } from '../../../../../protocols/http/dashboard-reducers.ts'
-import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
+import { reducerTitle } from '../../../../../protocols/http/dashboards/reducers.ts'
+import type { PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { eachField } from '../transformations/columns.ts'
 import { inkOn, ratios, visible, type Theme } from '../colors.ts'
 import { itemsOf, rangesOf, shownValue, valueText, type Item, type Range, type ShownValue } from '../fields.ts'

@@ -5,7 +5,7 @@
 //
 // `text`, `number`, `record` and the like read an option as that type, and give an empty value if it is missing.
 // `columnOf(name, rows, cell)` builds a column, and `shownAs` finds one by the name that users see.
-import { reducerTitle } from '../../../../../protocols/http/dashboard-reducers.ts'
+import { reducerTitle } from '../../../../../protocols/http/dashboards/reducers.ts'
 import { isNamed, type Field, type Frame } from '../frames.ts'
 import { reduced } from '../reduce.ts'
 import { columnOf, isTime, numberAt, rowsOf, shownAs, type Transform } from './columns.ts'

@@ -2,7 +2,7 @@
 //
 // A frame is a table of results, and a field is one of its columns. A reducer is a function such as `max`. `options` is
 // unchecked JSON from the dashboard's file, with Grafana's names.
-import { reducerTitle } from '../../../../../protocols/http/dashboard-reducers.ts'
+import { reducerTitle } from '../../../../../protocols/http/dashboards/reducers.ts'
 import { isNamed, nameOf, type Field } from '../frames.ts'
 import { reduced } from '../reduce.ts'
 import { atRows, column, columnOf, isTime, refOf, rowsOf, type Transform } from './columns.ts'

@@ -1,6 +1,6 @@
 // Transformations of results before they are shown, by Grafana's ids. Each takes frames and returns frames (tables).
 // The server passes on only those whose modes are supported: see src/web/dashboards/remarks/transformations.ts.
-import type { TransformationData } from '../../../../../protocols/http/dashboards.ts'
+import type { TransformationData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { withoutPadding, type Frame } from '../frames.ts'
 import { tests } from '../patterns/patterns.ts'
 import { calculateField } from './calculations.ts'

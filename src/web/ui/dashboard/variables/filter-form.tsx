@@ -1,6 +1,6 @@
 // The form that adds a matcher to all queries of a dashboard.
 import { useEffect, useId, useRef } from 'preact/hooks'
-import type { VariableData } from '../../../../../protocols/http/dashboards.ts'
+import type { VariableData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { operators, matchersOf, printFilter, withMatchers, type Filter } from './filters.ts'
 import styles from './dashboard-values.module.css'
 import { Button } from '../../design/button.tsx'

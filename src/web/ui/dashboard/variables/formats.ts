@@ -1,5 +1,5 @@
 // The formats of variables, such as `${pods:csv}` or `${__to:date:YYYY-MM}`.
-import type { VariableFormat } from '../../../../../protocols/http/dashboard-syntax.ts'
+import type { VariableFormat } from '../../../../../protocols/http/dashboards/syntax.ts'
 import { dateText } from '../../time/date-format.ts'
 
 /** `isList`: the variable can have several values, which some formats show even for one. */

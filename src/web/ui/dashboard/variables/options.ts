@@ -5,7 +5,7 @@
 //
 // `Finds` are the pattern's matches in one text. Each has its named `groups`, and `parts`: the whole match, then the
 // numbered groups.
-import type { VariableData } from '../../../../../protocols/http/dashboards.ts'
+import type { VariableData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { findsOf, settlePatterns, wholePattern, type Finds } from '../patterns/patterns.ts'
 import type { Option } from './variables.ts'
 

@@ -4,7 +4,7 @@
 // `held` is a variable with its options and chosen values. The scope has these by name, and also built-in variables
 // such as `__from`. Gaps are the server's warnings that data is missing.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { DashboardData, VariableData } from '../../../../../protocols/http/dashboards.ts'
+import type { DashboardData, VariableData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { callApi, gapsIn, isTransient, messageOf } from '../../server/api.ts'
 import { useGaps } from '../../server/load.ts'
 import type { Shown } from '../queries.ts'

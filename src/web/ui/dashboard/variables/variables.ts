@@ -3,8 +3,8 @@
 // "The file" is the dashboard's JSON, and `variable.current` is the selection saved there. "The address" is the page's
 // URL. A format says how values are written: `glob`, for example, gives `{a,b}`.
 import { escapedRegex } from '../../alerts/matchers.ts'
-import type { VariableData } from '../../../../../protocols/http/dashboards.ts'
-import { variableReference as reference } from '../../../../../protocols/http/dashboard-syntax.ts'
+import type { VariableData } from '../../../../../protocols/http/dashboards/dashboards.ts'
+import { variableReference as reference } from '../../../../../protocols/http/dashboards/syntax.ts'
 import { timeText } from '../../text.ts'
 import { formats } from './formats.ts'
 import { roundStep } from '../steps.ts'

@@ -1,5 +1,5 @@
 // Requests for saved rule groups. All of them throw ApiFailure.
-import type { VersionData } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { VersionData } from '../../../../../protocols/http/dashboards/edits.ts'
 import type { SavedGroupData, SavedRuleData } from '../../../../../protocols/http/saved-rules.ts'
 import { formOf } from '../../server/api.ts'
 import { exchange } from '../../server/changes.ts'

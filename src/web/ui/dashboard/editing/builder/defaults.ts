@@ -1,6 +1,6 @@
 // The title, unit, legend and kind that suit a built query. They follow the query until the user sets them.
-import type { DashboardEdit, DraftData } from '../../../../../../protocols/http/dashboard-edits.ts'
-import type { PanelData } from '../../../../../../protocols/http/dashboards.ts'
+import type { DashboardEdit, DraftData } from '../../../../../../protocols/http/dashboards/edits.ts'
+import type { PanelData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import type { Metric } from '../../../../../../protocols/http/metric-types.ts'
 import type { Matcher } from '../../../alerts/matchers.ts'
 import { unitOf } from '../../../graphs/unit-of.ts'

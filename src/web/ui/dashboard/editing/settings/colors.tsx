@@ -1,6 +1,6 @@
 // What decides the colours of a panel, and the colours of single series.
 import { useState } from 'preact/hooks'
-import type { PanelData } from '../../../../../../protocols/http/dashboards.ts'
+import type { PanelData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../../../design/button.tsx'
 import { colorFor, rangeOf } from '../../fields.ts'
 import { nameOf } from '../../frames.ts'

@@ -1,5 +1,5 @@
 // How a graph draws its series, and its legend.
-import type { FieldData } from '../../../../../../protocols/http/dashboards.ts'
+import type { FieldData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../../../design/button.tsx'
 import { CheckField, SegmentsField, Setting, usePending } from '../fields.tsx'
 import { Group } from '../sheet.tsx'

@@ -1,6 +1,6 @@
 // Texts and colours that replace values, such as "Down" for 0.
 import { Plus } from 'lucide'
-import type { MappingData } from '../../../../../../protocols/http/dashboards.ts'
+import type { MappingData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { Menu, MenuItem } from '../../../design/menu.tsx'
 import { ChoiceField, NumberInput, Setting, TextField, TextInput } from '../fields.tsx'
 import { Card, Entry, Group } from '../sheet.tsx'

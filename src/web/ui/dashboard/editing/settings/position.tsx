@@ -1,5 +1,5 @@
 // The row, place and size of a panel as fields, for keyboards and phones.
-import { gridColumns, gridHeightMax, type Place } from '../../../../../../protocols/http/dashboard-grid.ts'
+import { gridColumns, gridHeightMax, type Place } from '../../../../../../protocols/http/dashboards/grid.ts'
 import type { Section } from '../../arrange.ts'
 import { ChoiceField, NumberField } from '../fields.tsx'
 import { rowTitleOf, titledRows } from '../titles.ts'

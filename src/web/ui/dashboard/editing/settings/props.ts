@@ -1,6 +1,6 @@
 // The properties that all groups of a panel's settings get.
-import type { EditedPanel, PanelChange } from '../../../../../../protocols/http/dashboard-edits.ts'
-import type { PanelData } from '../../../../../../protocols/http/dashboards.ts'
+import type { EditedPanel, PanelChange } from '../../../../../../protocols/http/dashboards/edits.ts'
+import type { PanelData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import type { PanelResult } from '../../editor-slots.ts'
 import type { Draft } from '../draft.ts'
 

@@ -1,5 +1,5 @@
 // Repeats a panel or a row for each value of a variable.
-import type { RepeatChange } from '../../../../../../protocols/http/dashboard-edits.ts'
+import type { RepeatChange } from '../../../../../../protocols/http/dashboards/edits.ts'
 import type { Draft } from '../draft.ts'
 import { ChoiceField, SegmentsField } from '../fields.tsx'
 import { Group } from '../sheet.tsx'

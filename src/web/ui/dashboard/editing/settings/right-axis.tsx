@@ -1,6 +1,6 @@
 // Moves the series of some queries to a second axis, which may have another unit.
 import { Fragment } from 'preact'
-import type { FieldData, PanelData } from '../../../../../../protocols/http/dashboards.ts'
+import type { FieldData, PanelData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { CheckField, ChoiceField } from '../fields.tsx'
 import { Group } from '../sheet.tsx'
 import type { SettingsProps } from './props.ts'

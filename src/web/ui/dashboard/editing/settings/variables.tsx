@@ -2,8 +2,8 @@
 //
 // `draft` is the unsaved dashboard: `apply` sends an edit to the server at once, and `type` when the user pauses.
 import { Plus } from 'lucide'
-import { variableTypes, type VariableType } from '../../../../../../protocols/http/dashboard-edits.ts'
-import type { VariableData } from '../../../../../../protocols/http/dashboards.ts'
+import { variableTypes, type VariableType } from '../../../../../../protocols/http/dashboards/edits.ts'
+import type { VariableData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { useForm } from '../../../browser/drafts.ts'
 import { Button } from '../../../design/button.tsx'
 import { Choice } from '../../../design/choices.tsx'

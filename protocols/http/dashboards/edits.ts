@@ -1,6 +1,6 @@
 // Editing a dashboard. The page holds the text of its file. It sends the text with some edits, and gets the patched
 // text and a preview. The server stores nothing until the page saves that text.
-import type { Place } from './dashboard-grid.ts'
+import type { Place } from './grid.ts'
 import type { DashboardData, MappingData, ThresholdData } from './dashboards.ts'
 
 export const graphStyles = ['lines', 'area', 'bars', 'points'] as const
