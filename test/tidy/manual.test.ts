@@ -108,6 +108,7 @@ it.each([
 it.each([
   { query: 'keep some metrics longer', target: 'retention' },
   { query: 'disk full', target: 'storage#a-full-disk' },
+  { query: 'what changed', target: 'what-changed' },
 ])('the first hit for "$query" is its guide', ({ query, target }) => {
   expect(search(query, { hitsMax: 1, needsAllWords: true })).toMatchObject([{ target }])
 })
