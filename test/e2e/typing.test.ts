@@ -197,6 +197,32 @@ describe.skipIf(missing !== '')(
       expect(parameter('new')).toBeNull()
     })
 
+    it('adds a schedule for some days, skips a window and ends it', async () => {
+      const schedules = async () => JSON.parse(await get('alertmanager/api/promhive/schedules'))
+      const confirm = (name) => page.getByRole('dialog').getByRole('button', { name }).click()
+      await open('silences?new=1&filter=team="shop"&comment=backup')
+      await retype(field('Your name'), 'Ada')
+      await button('Every day').click()
+      await retype(field('Duration'), '1d')
+      await page.getByText('it would mute without a break').waitFor()
+
+      await retype(field('Duration'), '3h')
+      for (const name of ['On these days', 'Sun', 'Wed']) await button(name).click()
+      await page.getByLabel('Time zone').last().selectOption('Asia/Tokyo')
+      await eventually(() => page.getByText(/^(Wed|Sun) \S+ 02:00 – 05:00/).count()).toBe(3)
+      await button('Add schedule').click()
+      await page.getByText('Every Wed, Sun at 02:00 for 3h').waitFor()
+      expect(await schedules()).toMatchObject([{ cron: '0 2 * * WED,SUN', timezone: 'Asia/Tokyo', comment: 'backup' }])
+
+      await page.getByRole('button', { name: /^Skip/ }).last().click()
+      await confirm('Skip window')
+      await page.getByText('Skipped').waitFor()
+      expect((await schedules())[0].next.map(({ state }) => state === 'skipped')).toEqual([false, false, true])
+      await button('End').click()
+      await confirm('End schedule')
+      await eventually(schedules).toEqual([])
+    })
+
     it('backtests a rule on Enter in the value of a label, and saves it', async () => {
       await open('draft')
       await retype(editor(), 'sum(up)')

@@ -12,6 +12,7 @@ type Notice = Readonly<{
   status: string
   groupLabels: Record<string, string>
   alerts: readonly Readonly<{ labels: Record<string, string> }>[]
+  receivedMs: number
 }>
 const stock = '/usr/bin/prometheus-alertmanager'
 const own = [node, program, 'alertmanager']
@@ -28,7 +29,7 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
       let body = ''
       request.on('data', (chunk: Buffer) => (body += chunk.toString()))
       request.on('end', () => {
-        notices.push(JSON.parse(body) as Notice)
+        notices.push({ ...JSON.parse(body), receivedMs: Date.now() })
         response.end()
       })
     })
@@ -95,6 +96,18 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
   }
   const told = (alertname: string): number =>
     notices.filter(({ groupLabels }) => groupLabels['alertname'] === alertname).length
+  const get = async (url: string, path: string) => (await fetch(url + path)).json()
+  const flags = (port: number, peer: number): string[] => [
+    `--cluster.listen-address=127.0.0.1:${port}`, `--cluster.advertise-address=127.0.0.1:${port}`, `--cluster.peer=127.0.0.1:${peer}`,
+    '--cluster.peer-timeout=2s', '--cluster.gossip-interval=50ms', '--cluster.reconnect-interval=1s', '--cluster.pushpull-interval=2s',
+  ] // prettier-ignore
+  async function untilPaired(peers: readonly Readonly<{ url: string }>[]): Promise<void> {
+    for (const { url } of peers) {
+      const cluster = async () => (await get(url, '/api/v2/status')).cluster
+      await until('both are members', async () => (await cluster()).peers.length === 2, 20_000)
+      await until('it has settled', async () => (await cluster()).status === 'ready', 20_000)
+    }
+  }
 
   it.concurrent('a real Prometheus pages through it', { timeout: 60_000 }, async () => {
     const { url } = await start(own, 'alone')
@@ -122,18 +135,8 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
   it.concurrent('with a stock peer one of them notifies, and silences hold on both', { timeout: 60_000 }, async () => {
     const a = await freePort()
     const b = await freePort()
-    const flags = (port: number, peer: number): string[] => [
-      `--cluster.listen-address=127.0.0.1:${port}`, `--cluster.advertise-address=127.0.0.1:${port}`, `--cluster.peer=127.0.0.1:${peer}`,
-      '--cluster.peer-timeout=2s', '--cluster.gossip-interval=50ms', '--cluster.reconnect-interval=1s', '--cluster.pushpull-interval=2s',
-    ] // prettier-ignore
     const peers = await Promise.all([start(own, 'ours', ...flags(a, b)), start([stock], 'theirs', ...flags(b, a))])
-    const cluster = async (url: string): Promise<{ status: string; peers: unknown[] }> =>
-      ((await (await fetch(`${url}/api/v2/status`)).json()) as { cluster: { status: string; peers: unknown[] } })
-        .cluster
-    for (const { url } of peers) {
-      await until('both are members', async () => (await cluster(url)).peers.length === 2, 20_000)
-      await until('it has settled', async () => (await cluster(url)).status === 'ready', 20_000)
-    }
+    await untilPaired(peers)
     const ids = await Promise.all(peers.map(({ url }, i) => silence(url, `Quiet${i}`)))
     for (const { url } of peers)
       for (const id of ids) await until('it is on both', async () => (await fetch(`${url}/api/v2/silence/${id}`)).ok)
@@ -151,5 +154,51 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
     }
     await sleep(2_000)
     expect(['Once', 'Quiet0', 'Quiet1'].map(told)).toEqual([1, 0, 0])
+  })
+
+  it.concurrent('a schedule mutes on a stock peer too, and a longer outage pages', { timeout: 120_000 }, async () => {
+    const [a, b] = [await freePort(), await freePort()]
+    const forgetful = ['--data.retention=5s', '--data.maintenance-interval=1s']
+    const [ours, theirs] = await Promise.all([
+      start(own, 'scheduling', ...flags(a, b)),
+      start([stock], 'unaware', ...flags(b, a), ...forgetful),
+    ])
+    await untilPaired([ours, theirs])
+
+    // A daily window that has begun with this minute, and ends in ten seconds
+    const now = new Date()
+    const { id, next } = await post(ours.url, '/api/promhive/schedules', {
+      matchers: [{ name: 'alertname', value: 'Outage', isRegex: false }],
+      cron: `${now.getUTCMinutes()} ${now.getUTCHours()} * * *`,
+      duration: `${now.getUTCSeconds() + 10}s`,
+      createdBy: 'test',
+      comment: 'backup',
+    })
+    const onStock = (silenceId: string) => get(theirs.url, `/api/v2/silence/${silenceId}`)
+    const occurrence = await until('the stock peer has the window', () => onStock(next[0].silenceID))
+    const record = await until('the stock peer has the schedule', () => onStock(id))
+
+    // Its user extends the window, and expires and edits the silence that stores the schedule
+    const endsAt = new Date(Date.now() + 3_600_000).toISOString()
+    expect(await post(theirs.url, '/api/v2/silences', { ...occurrence, endsAt })).toEqual({ silenceID: occurrence.id })
+    await fetch(`${theirs.url}/api/v2/silence/${id}`, { method: 'DELETE' })
+    await post(theirs.url, '/api/v2/silences', { ...record, endsAt })
+
+    for (const { url } of [ours, theirs]) {
+      await post(url, '/api/v2/alerts', [alert('Outage')])
+      expect((await get(url, '/api/v2/alerts'))[0].status.silencedBy).toEqual([occurrence.id])
+    }
+    const isOutage = ({ groupLabels }: Notice): boolean => groupLabels['alertname'] === 'Outage'
+    const page = await until('the page', () => notices.find(isOutage) ?? null, 30_000)
+    expect(page.receivedMs).toBeGreaterThanOrEqual(Date.parse(next[0].endsAt))
+    expect((await get(theirs.url, '/api/v2/alerts'))[0].status.silencedBy).toEqual([])
+
+    // A peer with an empty disk gets the schedule from the stock one, whose retention has long passed
+    await ours.process.stop()
+    const fresh = await start(own, 'replacement', ...flags(a, b))
+    await until('it has the schedule', async () => (await get(fresh.url, '/api/promhive/schedules'))[0]?.id === id)
+    expect((await onStock(next[1].silenceID)).status.state).toBe('pending')
+    await fetch(`${fresh.url}/api/promhive/schedules/${id}`, { method: 'DELETE' })
+    await until('tomorrow is not muted', async () => (await onStock(next[1].silenceID)).status.state === 'expired')
   })
 })

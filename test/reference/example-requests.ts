@@ -94,6 +94,15 @@ async function alertmanager(ask: Ask): Promise<void> {
   const body = JSON.stringify({ name: 'ann', note: 'adding workers', duration: '4h' })
   await ask(`POST ${base}/alerts/{fingerprint}/acknowledgement`, { fingerprint }, { headers: asJson, body })
   await ask(`DELETE ${base}/alerts/{fingerprint}/acknowledgement`, { fingerprint })
+
+  const weekly = { cron: '0 2 * * SUN', duration: '2h', timezone: 'Europe/Berlin' }
+  const matchers = [{ name: 'instance', value: 'db-1', isRegex: false, isEqual: true }]
+  const schedule = JSON.stringify({ matchers, ...weekly, createdBy: 'ann', comment: 'backup' })
+  await ask(`GET ${base}/schedules/preview`, weekly)
+  const { id } = await ask(`POST ${base}/schedules`, {}, { headers: asJson, body: schedule })
+  await ask(`POST ${base}/schedules/{id}/skip`, { id }, { headers: asJson, body: '{}' })
+  await ask(`GET ${base}/schedules`)
+  await ask(`DELETE ${base}/schedules/{id}`, { id })
 }
 
 async function incidents(ask: Ask): Promise<void> {

@@ -95,6 +95,7 @@ const search = await searchOf(sectionsOf(pages))
 
 it.each([
   { name: 'a question', query: 'how do I delete series?', page: 'deleting' },
+  { name: 'a task', query: 'maintenance window', page: 'on-call' },
   { name: 'a symptom', query: 'NATS is down', page: 'runbook' },
   { name: 'the beginning of a word', query: 'pushgat', page: 'pushgateway' },
 

@@ -1,4 +1,5 @@
 // Alertmanager's rules for valid silences, and for changing one in place. The error messages are Alertmanager's.
+import { parseOccurrenceId } from '../../../protocols/http/schedules.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { quote } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
@@ -43,6 +44,9 @@ function matchesEmpty({ kind, value }: Matcher): boolean {
 /** Whether a silence may be changed to `draft` without changing which alerts were silenced in the past. */
 export function mayChangeInPlace(before: Silence, draft: SilenceDraft, startsAtMs: number, nowMs: number): boolean {
   if (!sameSets(before.matcherSets, draft.matcherSets)) return false
+  // An occurrence of a schedule stays within its window, so a longer silence takes its place
+  const isLonger = startsAtMs < Math.floor(before.startsAtMs / 1000) * 1000 || draft.endsAtMs > before.endsAtMs
+  if (isLonger && parseOccurrenceId(before.id) !== null) return false
   switch (silenceState(before, nowMs)) {
     case 'active':
       // clients send back the start that the API gave them, which may have lost its fractions of a second

@@ -11,6 +11,8 @@
 // 2. At `expiresAt`, one retention period later, it is hidden from readers and peers.
 // 3. At `rememberNs`, if that is later, it is forgotten. This is for silences that were ended early: a peer that
 //    returns after months may still have the older, active version, and is then sent the ended one.
+//
+// The records of schedules (schedules/scheduler.ts) are stored and shared like silences, but `Silences` omits them.
 import {
   decodeSilence,
   encodeSilence,
@@ -19,11 +21,13 @@ import {
 } from '../../../protocols/alertmanager/silence.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { msToNs, nsToMs } from '../../../protocols/alertmanager/timestamp.ts'
+import { isScheduleId, parseOccurrenceId } from '../../../protocols/http/schedules.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Numbers } from '../../core/base/metrics.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { randomId, type Random } from '../../core/ports/random.ts'
 import { Maintenance } from './maintenance.ts'
+import { corrected } from './schedules/occurrences.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences, type SilenceState } from './shared-state.ts'
 import { SilenceIndex } from './silence-index.ts'
 import { checkDraft, mayChangeInPlace } from './silence-rules.ts'
@@ -55,7 +59,7 @@ export type SilenceOptions = StateOptions &
  * The last version of a silence. `mesh` is the silence with the fields that peers exchange, and `bytes` is its
  * encoding.
  */
-type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
+export type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
 
 /**
  * Estimates the bytes that a silence takes in memory: its encoding, its compiled matchers, its entries in the index,
@@ -67,7 +71,7 @@ function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: nu
   return matcherSets.flat().reduce((sum, matcher) => sum + 400 + 2 * keptPatternBytes(matcher), ownBytes)
 }
 
-function versionOf(mesh: MeshSilence, bytes: Uint8Array): Version {
+export function versionOf(mesh: MeshSilence, bytes: Uint8Array): Version {
   const memoryBytes = memoryOfSilence(mesh.silence, bytes.length)
   return { mesh, bytes, expiresAtMs: nsToMs(mesh.expiresAtNs), memoryBytes }
 }
@@ -158,12 +162,22 @@ export class SilenceStore implements Silences, GossipedState {
   get(id: string): Silence | null {
     this.#metrics.queries.inc()
     const version = this.#versions.get(id)
-    return version === undefined || this.#isPastRetention(version) ? null : version.mesh.silence
+    return version !== undefined && this.#isListed(version) ? version.mesh.silence : null
   }
 
   *all(): Generator<Silence> {
     this.#metrics.queries.inc()
-    for (const version of this.#versions.values()) if (!this.#isPastRetention(version)) yield version.mesh.silence
+    for (const version of this.#versions.values()) if (this.#isListed(version)) yield version.mesh.silence
+  }
+
+  /** Unlike `get`, this also finds the record of a schedule, and a silence that is only remembered. */
+  version(id: string): MeshSilence | null {
+    return this.#versions.get(id)?.mesh ?? null
+  }
+
+  /** All that `version` finds. */
+  versions(): MapIterator<Version> {
+    return this.#versions.values()
   }
 
   matching(labels: Labels, { withExpired = false } = {}): Silence[] {
@@ -188,7 +202,7 @@ export class SilenceStore implements Silences, GossipedState {
     const nowMs = this.#options.clock.nowMs()
     const counts = { active: 0, pending: 0, expired: 0 }
     for (const version of this.#versions.values())
-      if (!this.#isPastRetention(version)) counts[silenceState(version.mesh.silence, nowMs)]++
+      if (this.#isListed(version)) counts[silenceState(version.mesh.silence, nowMs)]++
     return counts
   }
 
@@ -226,8 +240,7 @@ export class SilenceStore implements Silences, GossipedState {
   async #set(draft: SilenceDraft): Promise<string> {
     const nowMs = this.#options.clock.nowMs()
     const startsAtMs = draft.startsAtMs ?? nowMs
-    checkPatterns(draft.matcherSets.flat())
-    checkDraft(draft, startsAtMs, this.#options.isLabelName)
+    this.#checkValidity(draft, startsAtMs)
     const before = draft.id === '' ? null : this.get(draft.id)
     if (draft.id !== '' && before === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id: draft.id })
 
@@ -235,32 +248,46 @@ export class SilenceStore implements Silences, GossipedState {
       const { mesh } = this.#versions.get(draft.id)!
       // the API has only milliseconds: if these are unchanged, the start keeps its nanoseconds
       const startsAtNs = nsToMs(mesh.startsAtNs) === startsAtMs ? mesh.startsAtNs : msToNs(startsAtMs)
-      await this.#change(this.#versionFromDraft(draft, draft.id, startsAtNs, mesh.unknown))
+      await this.put(this.#versionFromDraft(draft, draft.id, startsAtNs, mesh.unknown))
       return draft.id
     }
 
-    const { silencesMax } = this.#options
+    const next = this.#firstVersion(draft, Math.max(startsAtMs, nowMs))
+    // the new silence begins before the old one ends, so that no alert gets through in between
+    await Promise.all([this.put(next), before === null ? null : this.#expire(draft.id)])
+    return next.silence.id
+  }
+
+  /** Throws what `set` would throw for this new silence, and stores nothing. */
+  check(draft: SilenceDraft & Readonly<{ startsAtMs: number }>): void {
+    this.#checkValidity(draft, draft.startsAtMs)
+    this.#firstVersion(draft, draft.startsAtMs)
+  }
+
+  #checkValidity(draft: SilenceDraft, startsAtMs: number): void {
+    checkPatterns(draft.matcherSets.flat())
+    checkDraft(draft, startsAtMs, this.#options.isLabelName)
+  }
+
+  /** A silence with a new id. Throws BAD_REQUEST if it exceeds a limit. */
+  #firstVersion(draft: SilenceDraft, startsAtMs: number): MeshSilence {
+    const { silencesMax, random } = this.#options
     const held = silencesMax > 0 ? this.#countSilencesOf(this.#tenantsOf(draft)) : 0
     if (silencesMax > 0 && held + 1 > silencesMax) {
       throw new PromhiveError('BAD_REQUEST', `exceeded maximum number of silences: ${held} (limit: ${silencesMax})`)
     }
-
-    const id = randomId(this.#options.random)
-    const next = this.#versionFromDraft(draft, id, msToNs(Math.max(startsAtMs, nowMs)), new Uint8Array(0))
-    // the new silence begins before the old one ends, so that no alert gets through in between
-    await Promise.all([this.#change(next), before === null ? null : this.#expire(draft.id)])
-    return id
+    return this.#versionFromDraft(draft, randomId(random), msToNs(startsAtMs), new Uint8Array(0))
   }
 
   async #expire(id: string): Promise<void> {
     const version = this.#versions.get(id)
-    if (version === undefined || this.#isPastRetention(version))
+    if (version === undefined || !this.#isListed(version))
       throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
     const { mesh } = version
     const nowMs = this.#options.clock.nowMs()
     if (silenceState(mesh.silence, nowMs) === 'expired') return
     const endsAtNs = msToNs(nowMs)
-    await this.#change(this.#stamped({ ...mesh, endsAtNs, startsAtNs: earlierOf(mesh.startsAtNs, endsAtNs) }, nowMs))
+    await this.put(this.#stamped({ ...mesh, endsAtNs, startsAtNs: earlierOf(mesh.startsAtNs, endsAtNs) }, nowMs))
   }
 
   /**
@@ -323,8 +350,8 @@ export class SilenceStore implements Silences, GossipedState {
     }
   }
 
-  /** Writes a version that this peer has made, and then makes it visible and broadcasts it. */
-  async #change(mesh: MeshSilence): Promise<void> {
+  /** Writes a version that this peer has made, and then makes it visible and broadcasts it. Checks no limits. */
+  async put(mesh: MeshSilence): Promise<void> {
     const bytes = encodeSilence(mesh)
     this.#writing.set(mesh.silence.id, versionOf(mesh, bytes))
 
@@ -352,6 +379,8 @@ export class SilenceStore implements Silences, GossipedState {
       try {
         const mesh = decodeSilence(message)
         if (nsToMs(mesh.expiresAtNs) < clock.nowMs()) return
+        const ended = this.#endedAgain(mesh)
+        if (ended !== null) return this.#replace(ended)
         const kept = this.#storeIfNewer(mesh, whole, 'index')
         if (kept === null) return this.#resendEnd(mesh)
         this.#write(kept)
@@ -366,6 +395,27 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /**
+   * An occurrence of a schedule stays expired, even if it was edited later on a peer that had not heard of that.
+   * Returns the version that overrides such an edit; null for anything else.
+   */
+  #endedAgain(received: MeshSilence): MeshSilence | null {
+    const known = this.version(received.silence.id)
+    if (known === null || known.updatedAtNs >= received.updatedAtNs) return null
+    if (parseOccurrenceId(known.silence.id) === null) return null
+    const nowMs = this.#options.clock.nowMs()
+    const isRevived =
+      silenceState(known.silence, nowMs) === 'expired' && silenceState(received.silence, nowMs) !== 'expired'
+    return isRevived ? corrected(received, known.silence) : null
+  }
+
+  /** Like `put`, but takes effect before it is written. */
+  #replace(mesh: MeshSilence): void {
+    const bytes = this.#storeIfNewer(mesh, encodeSilence(mesh), 'index')!
+    this.#write(bytes)
+    this.broadcast(bytes)
+  }
+
+  /**
    * Answers a peer that has sent an outdated version. If the current version is past its retention, `encode` omits it,
    * so that peer would go on muting alerts. The current version is therefore broadcast, with a new retention, because
    * `merge` ignores versions that are past theirs.
@@ -373,10 +423,16 @@ export class SilenceStore implements Silences, GossipedState {
   #resendEnd(old: MeshSilence): void {
     const version = this.#versions.get(old.silence.id)!
     if (!this.#isPastRetention(version) || old.updatedAtNs >= version.mesh.updatedAtNs) return
-    const expiresAtMs = this.#options.clock.nowMs() + this.#options.retentionMs
+    this.keepUntil(old.silence.id, this.#options.clock.nowMs() + this.#options.retentionMs)
+  }
+
+  /** Extends the retention of a known silence, and broadcasts it. Never shortens it. */
+  keepUntil(id: string, expiresAtMs: number): void {
+    const version = this.#versions.get(id)!
+    if (version.expiresAtMs >= expiresAtMs) return
     const mesh = { ...version.mesh, expiresAtNs: msToNs(expiresAtMs) }
     const bytes = encodeSilence(mesh)
-    this.#versions.set(old.silence.id, { ...version, mesh, bytes, expiresAtMs })
+    this.#versions.set(id, { ...version, mesh, bytes, expiresAtMs })
     this.#write(bytes)
     this.broadcast(bytes)
   }
@@ -406,13 +462,17 @@ export class SilenceStore implements Silences, GossipedState {
 
     this.#versions.set(silence.id, versionOf(kept, bytes))
     try {
-      this.#index.put(silence)
+      if (!isScheduleId(silence.id)) this.#index.put(silence)
     } catch (thrown) {
       this.#compileErrors.labels(stage).inc()
       this.#options.logger.error({ silence: silence.id, err: messageOf(thrown) }, 'Failed to compile silence matchers')
     }
     for (const listener of this.#listeners) listener(silence)
     return bytes
+  }
+
+  #isListed(version: Version): boolean {
+    return !this.#isPastRetention(version) && !isScheduleId(version.mesh.silence.id)
   }
 
   #isPastRetention({ expiresAtMs }: Version): boolean {
@@ -472,7 +532,7 @@ export class SilenceStore implements Silences, GossipedState {
   /** The versions that count against limits. Without those being written, concurrent requests would all fit. */
   #heldVersions(): Version[] {
     const unchanged = [...this.#versions.values()].filter(({ mesh }) => !this.#writing.has(mesh.silence.id))
-    return [...unchanged, ...this.#writing.values()].filter((version) => !this.#isPastRetention(version))
+    return [...unchanged, ...this.#writing.values()].filter((version) => this.#isListed(version))
   }
 
   /** A key for the tenants to which a silence is restricted; '' if it is not restricted. */

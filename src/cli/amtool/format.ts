@@ -36,10 +36,10 @@ export function printerOf(format: Format, dateFormat: string): Printer & Readonl
 const encode = (value: unknown): string => `${escapeJson(JSON.stringify(value))}\n`
 const json: Printer = { silences: encode, alerts: encode, config: encode, cluster: encode }
 
-const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
+export const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
   layOutColumns([head, ...rows].map((row) => `${row.map(oneLine).join('\t')}\t\n`).join(''))
 
-function toLabelMatcher({ name, value, isRegex, isEqual = true }: Matcher): LabelMatcher {
+export function toLabelMatcher({ name, value, isRegex, isEqual = true }: Matcher): LabelMatcher {
   return { name, value, kind: isRegex ? (isEqual ? '=~' : '!~') : isEqual ? '=' : '!=' }
 }
 

@@ -25,6 +25,14 @@ import type { Format } from './format.ts'
 import { queryIncidents, showIncident, summarizeIncidents, type IncidentFlags } from './incidents.ts'
 import { testReceiver } from './receiver-test.ts'
 import { showRoutes, testRoutes } from './routes.ts'
+import {
+  addSchedule,
+  asksForSchedule,
+  endSchedules,
+  listSchedules,
+  skipWindow,
+  type ScheduleFlags,
+} from './schedules.ts'
 import type { Session } from './session.ts'
 import { applySettings, readSettings, settingsFiles } from './settings.ts'
 import { addSilence, expireSilences, importSilences, querySilences, updateSilences } from './silences.ts'
@@ -152,7 +160,7 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
     parent.command(name).description(about).helpCommand(false)
 
   alertCommands(group(program, 'alert', 'Adds or queries alerts.'), verb)
-  silenceCommands(group(program, 'silence', 'Adds, changes, expires or queries silences.'), verb)
+  silenceCommands(group(program, 'silence', 'Adds, changes, expires or queries silences.'), verb, group)
   verb(
     program,
     'check-config [files...]',
@@ -222,12 +230,16 @@ function alertCommands(alert: Command, verb: Verb): void {
     .addOption(annotation())
 }
 
-function silenceCommands(silence: Command, verb: Verb): void {
+function silenceCommands(silence: Command, verb: Verb, group: Group): void {
   const times = (command: Command): Command =>
     command.option('--start <time>', timeHelp, '').option('--end <time>', `${timeHelp}; overrides the duration`, '')
   times(
-    verb(silence, 'add [matchers...]', `Adds a silence. ${wordsHelp}`, (session, words, flags: SilenceToAdd) =>
-      addSilence(words, flags, session),
+    verb(
+      silence,
+      'add [matchers...]',
+      `Adds a silence. ${wordsHelp}`,
+      (session, words, flags: SilenceToAdd & ScheduleFlags) =>
+        asksForSchedule(flags) ? addSchedule(words, flags, session) : addSilence(words, flags, session),
     ),
   )
     .addOption(new Option('-a, --author <name>', 'author of the silence').default(userName(), 'your user name'))
@@ -236,6 +248,13 @@ function silenceCommands(silence: Command, verb: Verb): void {
     .option('-d, --duration <duration>', 'duration of the silence', '1h')
     .option('-c, --comment <text>', 'reason for the silence', '')
     .addOption(annotation())
+    .option('--schedule <cron>', "repeat the silence, starting at these times: '0 2 * * SUN'", '')
+    .addOption(
+      new Option('--timezone <name>', 'time zone of the schedule, such as Europe/Berlin').default('', "this machine's"),
+    )
+    .option('--first-day <day>', 'first day of the schedule: 2006-01-02', '')
+    .option('--last-day <day>', 'last day on which a window of the schedule starts', '')
+  scheduleCommands(group(silence, 'schedule', 'Lists, skips or ends the schedules of `silence add --schedule`.'), verb)
   verb(silence, 'expire [ids...]', 'Ends silences.', (session, ids) => expireSilences(ids, session))
   verb(
     silence,
@@ -274,6 +293,26 @@ function silenceCommands(silence: Command, verb: Verb): void {
     .option('-q, --quiet', 'print only ids', false)
     .option('-d, --duration <duration>', 'duration, from the start of each silence', '')
     .option('-c, --comment <text>', 'reason for the silence', '')
+}
+
+function scheduleCommands(schedule: Command, verb: Verb): void {
+  verb(
+    schedule,
+    'list',
+    'Lists schedules, each with its current or next window.',
+    (session, _, { quiet }: { quiet: boolean }) =>
+      listSchedules({ quiet, isJson: schedule.optsWithGlobals<GlobalFlags>().output === 'json' }, session),
+    { isDefault: true },
+  ).option('-q, --quiet', 'print only ids', false)
+  verb(
+    schedule,
+    'skip <id>',
+    'Skips one window of a schedule: the current one, or else the next.',
+    (session, id, { start }: { start: string }) => skipWindow(String(id), start, session),
+  ).option('--start <time>', `skip the window that starts then; ${timeHelp}`, '')
+  verb(schedule, 'end <ids...>', 'Ends schedules, and their current windows.', (session, ids) =>
+    endSchedules(ids, session),
+  )
 }
 
 function userName(): string {

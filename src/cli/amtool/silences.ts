@@ -41,7 +41,7 @@ function printSilences(silences: readonly Silence[], quiet: boolean, session: Se
   session.io.write(quiet ? silences.map(({ id }) => `${id}\n`).join('') : session.printer.silences(silences))
 }
 
-const toApiMatcher = ({ name, value, kind }: LabelMatcher): Matcher => ({
+export const toApiMatcher = ({ name, value, kind }: LabelMatcher): Required<Matcher> => ({
   name,
   value,
   isRegex: kind.includes('~'),

@@ -21,8 +21,9 @@ import { isLabelName } from '../../alerting/alertmanager/matching/matchers.ts'
 import { NotificationStore } from '../../alerting/alertmanager/notification-log.ts'
 import { integrationNames } from '../../alerting/alertmanager/receivers/open.ts'
 import { noTenancy, type Tenancy } from '../../alerting/alertmanager/routing/tenancy.ts'
+import { Scheduler, type Schedules } from '../../alerting/alertmanager/schedules/scheduler.ts'
 import { lonePeer, type Peer } from '../../alerting/alertmanager/shared-state.ts'
-import { SilenceStore } from '../../alerting/alertmanager/silences.ts'
+import { SilenceStore, type SilenceOptions } from '../../alerting/alertmanager/silences.ts'
 import { alertmanagerVersion } from '../../alerting/alertmanager/version.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
@@ -63,6 +64,7 @@ export type AlertmanagerPorts = Readonly<{
 
 export type OpenAlertmanager = Readonly<{
   alertmanager: Alertmanager
+  schedules: Schedules
   runtime: ActorRuntime
   /** The interface through which the server's own rules deliver alerts; null unless the Alertmanager is embedded. */
   own: OwnAlertmanager | null
@@ -97,7 +99,7 @@ export async function openAlertmanager(
   const lacksAlerts =
     embedded !== undefined && (hasRunInHive || !log.isEmpty) && !disk.exists(`${dataDirectory}/alerts`)
 
-  const silenceStore = new SilenceStore({
+  const silenceOptions: SilenceOptions = {
     ...stateOptions('silences'),
     random,
     silencesMax: Math.max(0, flags['silences.max-silences']),
@@ -105,10 +107,14 @@ export async function openAlertmanager(
     memoryBytesMax: clientBytes(settings.limitBytes, 'silences'),
     isLabelName: (name) => isLabelName(name, options.matcherMode),
     tenantLabel: () => tenancy().label,
-  })
+  }
+  const silenceStore = new SilenceStore(silenceOptions)
   const silences = flags['log.silences']
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
     : silenceStore
+  const schedules = new Scheduler(silenceStore, silenceOptions)
+  // A start within a window must mute before anything is notified
+  await schedules.update()
 
   // The peer: Alertmanager's own gossip cluster if one is configured, wrapped for an embedded Alertmanager
   const hasPeers = isClustered(settings) || Boolean(embedded?.hive)
@@ -211,6 +217,7 @@ export async function openAlertmanager(
 
   return {
     alertmanager,
+    schedules,
     runtime,
     own: embeddedPeer ? ownAlertmanager(alertmanager, embeddedPeer, lacksAlerts, logger) : null,
     async close() {
@@ -219,6 +226,7 @@ export async function openAlertmanager(
       events?.record(stopped())
       await events?.close()
       await runtime.stop(1_000)
+      await schedules.close()
       await Promise.all([silenceStore.close(), log.close()])
       await peer.close()
     },

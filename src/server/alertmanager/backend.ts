@@ -1,10 +1,11 @@
 import type { AlertmanagerBackend } from '../../web/api/alertmanager/backend.ts'
+import type { Schedules } from '../../alerting/alertmanager/schedules/scheduler.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 
 /** Connects the API to an Alertmanager. @param reload reads the configuration file again. */
 export function alertmanagerBackend(
-  alertmanager: Alertmanager,
+  { alertmanager, schedules }: Readonly<{ alertmanager: Alertmanager; schedules: Schedules }>,
   clock: Clock,
   reload: () => Promise<void>,
   notices: AlertmanagerBackend['notices'] = new Map(),
@@ -26,6 +27,7 @@ export function alertmanagerBackend(
       })),
     routesOf: (labels) => alertmanager.routesOf(labels),
     silences: alertmanager.silences,
+    schedules,
     peer: alertmanager.peer,
     decisions: alertmanager.decisions,
     alerts: () => alertmanager.alerts(),

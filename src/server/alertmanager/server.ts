@@ -220,7 +220,7 @@ export class AlertmanagerServer {
     if (flags['config.auto-reload']) this.#stopAutoReload = this.#reloadOnChanges(fingerprint)
 
     const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
-    const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#shownNotices)
+    const backend = alertmanagerBackend(this.#open, clock, () => this.reload(), this.#shownNotices)
     if (host !== undefined) {
       this.#saved = new SavedRoutes({ ...host, alertmanager, clock, logger, notices: this.#notices })
       this.#hostHandlers = hostHandlers(backend, this.#saved, apiVersionInfo, clock)

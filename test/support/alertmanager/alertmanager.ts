@@ -8,6 +8,7 @@ import { NotificationMetrics } from '../../../src/alerting/alertmanager/notifyin
 import type { Notification, Receiver } from '../../../src/alerting/alertmanager/notification.ts'
 import { NotificationStore } from '../../../src/alerting/alertmanager/notification-log.ts'
 import { lonePeer } from '../../../src/alerting/alertmanager/shared-state.ts'
+import { Scheduler } from '../../../src/alerting/alertmanager/schedules/scheduler.ts'
 import { SilenceStore } from '../../../src/alerting/alertmanager/silences.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
@@ -26,6 +27,7 @@ export type AlertmanagerRig = Readonly<{
   url: string
   clock: VirtualClock
   alertmanager: Alertmanager
+  schedules: Scheduler
   told: Notification[]
   ask: (
     method: string,
@@ -61,6 +63,8 @@ export async function startAlertmanager(
     send: async (notification) => (told.push(notification), { kind: 'sent' }),
     close: async () => {},
   }
+  const silences = new SilenceStore({ ...state, random, silencesMax: 0, silenceBytesMax: 0, isLabelName: isUtf8Name })
+  const schedules = new Scheduler(silences, { ...state, random })
   const alertmanager = new Alertmanager(
     {
       matcherMode: 'fallback',
@@ -81,7 +85,7 @@ export async function startAlertmanager(
       events: null,
       notificationMetrics: new NotificationMetrics(metrics, { receiverNames: false }),
       runtime: testRuntime(clock),
-      silences: new SilenceStore({ ...state, random, silencesMax: 0, silenceBytesMax: 0, isLabelName: isUtf8Name }),
+      silences,
       log: new NotificationStore(state),
       peer: lonePeer,
       openReceivers: (_, used) => ({
@@ -101,7 +105,7 @@ export async function startAlertmanager(
   }
   const tools = { clock: edgeClock, logger: silentLogger }
   const versionInfo = { version: '1', revision: '', branch: '', buildUser: '', buildDate: '', goVersion: '' }
-  const backend = alertmanagerBackend(alertmanager, clock, async () => {})
+  const backend = alertmanagerBackend({ alertmanager, schedules }, clock, async () => {})
   const api = await startEdge(
     {
       listenAddresses: ['127.0.0.1:0'],
@@ -149,6 +153,7 @@ export async function startAlertmanager(
     url,
     clock,
     alertmanager,
+    schedules,
     told,
     async ask(method, path, body, headers = {}) {
       const text =
@@ -170,6 +175,7 @@ export async function startAlertmanager(
     async close(graceMs = 0) {
       await api.close(graceMs)
       await alertmanager.stop()
+      await schedules.close()
     },
   }
 }

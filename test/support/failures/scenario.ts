@@ -164,6 +164,7 @@ export function stepsOf(
     createdBy: 'kim',
     comment: 'a silence',
   }
+  const schedule = { ...silence, cron: '0 2 * * SUN', duration: '2h', comment: 'a schedule' }
   const rules = JSON.stringify({ groups: [rulesOf({ alert: 'A', expr: 'written' })] })
   let session = ''
   const first = {
@@ -177,6 +178,7 @@ export function stepsOf(
       ),
     push: () => post(pushgateway, '/metrics/job/batch', 'pushed 1\n', 'text/plain'),
     silence: () => post(alertmanager, '/api/v2/silences', JSON.stringify(silence)),
+    'add a schedule': () => post(alertmanager, '/api/promhive/schedules', JSON.stringify(schedule)),
     'delete a series': () => post(server, '/api/v1/admin/tsdb/delete_series?match[]=backfilled{fate="deleted"}'),
     'save rules': () =>
       post(server, '/config/v1/rules/team', JSON.stringify(rulesOf({ record: 'saved', expr: 'vector(1)' }))),
@@ -242,6 +244,7 @@ export function stepsOf(
     'keep the pause': () => has(get('/api/v1/rules'), 'pausedUntil'),
     'keep the push': async () => has((await send(pushgateway, '/metrics')).body, 'pushed{'),
     'keep the silence': async () => has((await send(alertmanager, '/api/v2/silences')).body, 'a silence'),
+    'keep the schedule': async () => has((await send(alertmanager, '/api/promhive/schedules')).body, 'silenceID'),
     'keep the dashboard': () => has(get('/api/promhive/dashboard?uid=saved'), 'Saved'),
     'set nothing aside': () =>
       expect(readdirSync(home.dataDirectory, { recursive: true }).join('\n')).not.toMatch(/.*damaged.*/),

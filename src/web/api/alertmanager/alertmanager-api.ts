@@ -14,6 +14,7 @@ import { alertRoutes } from './alert-routes.ts'
 import { json, problemResponse } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { explainRoutes } from './explain-routes.ts'
+import { scheduleRoutes } from './schedule-routes.ts'
 import { silenceRoutes } from './silence-routes.ts'
 import { pageRoutes } from './page-routes.ts'
 import type { RpcLimits } from './rpc/calls.ts'
@@ -92,6 +93,7 @@ export function alertmanagerSurface(
     ...withScopes(backend, (scopedBackend) => [
       ...alertRoutes(scopedBackend, tools.clock),
       ...silenceRoutes(scopedBackend),
+      ...scheduleRoutes(scopedBackend),
       ...acknowledgementRoutes(scopedBackend),
       ...statusRoutes(scopedBackend, options.versionInfo),
       ...explainRoutes(scopedBackend),

@@ -6,6 +6,7 @@ import type { MatcherMode } from '../../../alerting/alertmanager/matching/matche
 import type { Decisions } from '../../../alerting/alertmanager/notifying/decisions.ts'
 import type { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
 import type { Route } from '../../../alerting/alertmanager/routing/route.ts'
+import type { Schedules } from '../../../alerting/alertmanager/schedules/scheduler.ts'
 import type { Peer, Silences } from '../../../alerting/alertmanager/shared-state.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 
@@ -31,6 +32,7 @@ export interface AlertmanagerBackend {
   /** The routes that get an alert with these labels. */
   routesOf(labels: Labels): readonly Route[]
   readonly silences: Pick<Silences, 'get' | 'all' | 'set' | 'expire'>
+  readonly schedules: Schedules
   readonly peer: Peer
   readonly decisions: Pick<Decisions, 'groups'>
   /** Current problems that the web application shows above every page. */

@@ -208,6 +208,7 @@ function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
 function groupJson(backend: AlertmanagerBackend, group: AlertGroup) {
   let root = group.route
   while (root.parent !== null) root = root.parent
+  const mutedBy = backend.mutedBy(group)
   return {
     group: group.key,
     receiver: group.route.receiver,
@@ -216,6 +217,7 @@ function groupJson(backend: AlertmanagerBackend, group: AlertGroup) {
     ...(root.matchers.length > 0 && {
       owner: Object.fromEntries(root.matchers.map(({ name, value }) => [name, value])),
     }),
+    ...(mutedBy.length > 0 && { mutedBy }),
     nextLookAt: nextFlushTime(backend, group),
   }
 }

@@ -7,6 +7,7 @@ import type { AlertmanagerBackend } from './backend.ts'
 import { configRoutes, type SavedRoutesBackend } from './config-routes.ts'
 import { explainRoutes } from './explain-routes.ts'
 import { problemResponse } from './responses.ts'
+import { scheduleRoutes } from './schedule-routes.ts'
 import { withScopes } from './scoped-backend.ts'
 import { silenceRoutes } from './silence-routes.ts'
 import { statusRoutes, type VersionInfo } from './status-routes.ts'
@@ -22,6 +23,7 @@ export function hostHandlers(
     ...withScopes(backend, (own) => [
       ...alertRoutes(own, clock),
       ...silenceRoutes(own),
+      ...scheduleRoutes(own),
       ...acknowledgementRoutes(own),
       ...statusRoutes(own, versionInfo),
       ...explainRoutes(own),

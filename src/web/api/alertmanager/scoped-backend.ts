@@ -11,7 +11,7 @@ import type { Scope } from '../../../core/model/scope.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import type { Route } from '../edge/routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
-import { scopedSilences } from './scoped-silences.ts'
+import { scopedSchedules, scopedSilences } from './scoped-silences.ts'
 
 /** Grafana needs a route, also from a tenant that has saved none. */
 const emptyConfig = 'route:\n  receiver: default\nreceivers:\n- name: default\n'
@@ -53,6 +53,7 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     saved,
     routesOf: (labels) => backend.routesOf(labels),
     silences: scopedSilences(backend.silences, scope),
+    schedules: scopedSchedules(backend.schedules, scope),
     peer: backend.peer,
     decisions: { groups: () => scopedDecisions(backend.decisions.groups(), scope) },
     notices: new Map(),

@@ -1,4 +1,6 @@
-// The silences as a tenant sees them. It sees those that name it, and changes those that can mute no other tenant.
+// The silences and schedules as a tenant sees them. It sees those that name it, and changes those that can mute no
+// other tenant.
+import { notFound, type Schedules } from '../../../alerting/alertmanager/schedules/scheduler.ts'
 import type { Silence } from '../../../alerting/alertmanager/shared-state.ts'
 import { listedValues } from '../../../alerting/alertmanager/silence-tenants.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -12,7 +14,6 @@ export function scopedSilences(
   silences: AlertmanagerBackend['silences'],
   scope: Scope,
 ): AlertmanagerBackend['silences'] {
-  const isOwn = (set: MatcherSet): boolean => scope.matchers.every((wanted) => demands(set, wanted))
   const shown = (silence: Silence): Silence | null => {
     const matcherSets = silence.matcherSets.map((set) => visiblePart(set, scope)).filter((set) => set !== null)
     return matcherSets.length === 0 ? null : { ...silence, matcherSets }
@@ -23,31 +24,62 @@ export function scopedSilences(
   }
   const demandOwn = (id: string): void => {
     if (get(id) === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
-    if (!silences.get(id)!.matcherSets.every(isOwn))
-      throw new PromhiveError(
-        'FORBIDDEN',
-        `this silence also covers other tenants, and this request may only silence ${scope.text}`,
-      )
-  }
-  const narrowed = (set: MatcherSet): MatcherSet => {
-    const missing = scope.matchers.filter((wanted) => !demands(set, wanted))
-    const whole = [...set, ...missing]
-    if (missing.some(({ name }) => listedValues(set, name) !== null) || visiblePart(whole, scope) === null)
-      throw new PromhiveError('FORBIDDEN', `this request may only silence ${scope.text}`)
-    return whole
+    for (const set of silences.get(id)!.matcherSets) demandWithin(set, scope)
   }
   return {
     get,
     all: () => [...silences.all()].flatMap((silence) => shown(silence) ?? []),
     async set(draft) {
       if (draft.id !== '') demandOwn(draft.id)
-      return silences.set({ ...draft, matcherSets: draft.matcherSets.map(narrowed) })
+      return silences.set({ ...draft, matcherSets: draft.matcherSets.map((set) => narrowed(set, scope)) })
     },
     async expire(id) {
       demandOwn(id)
       await silences.expire(id)
     },
   }
+}
+
+export function scopedSchedules(schedules: Schedules, scope: Scope): Schedules {
+  const demandOwn = async (id: string): Promise<void> => {
+    const schedule = (await schedules.list()).find((one) => one.id === id)
+    if (schedule === undefined || visiblePart(schedule.matchers, scope) === null) notFound(id)
+    demandWithin(schedule.matchers, scope)
+  }
+  return {
+    list: async () =>
+      (await schedules.list()).flatMap((schedule) => {
+        const matchers = visiblePart(schedule.matchers, scope)
+        return matchers === null ? [] : [{ ...schedule, matchers }]
+      }),
+    preview: (timing) => schedules.preview(timing),
+    add: async (draft) => schedules.add({ ...draft, matchers: narrowed(draft.matchers, scope) }),
+    async skip(id, startMs) {
+      await demandOwn(id)
+      return schedules.skip(id, startMs)
+    },
+    async end(id) {
+      await demandOwn(id)
+      await schedules.end(id)
+    },
+  }
+}
+
+function demandWithin(set: MatcherSet, scope: Scope): void {
+  if (scope.matchers.every((wanted) => demands(set, wanted))) return
+  throw new PromhiveError(
+    'FORBIDDEN',
+    `this silence also covers other tenants, and this request may only silence ${scope.text}`,
+  )
+}
+
+/** Adds the matchers of the scope that the set lacks. */
+function narrowed(set: MatcherSet, scope: Scope): MatcherSet {
+  const missing = scope.matchers.filter((wanted) => !demands(set, wanted))
+  const whole = [...set, ...missing]
+  if (missing.some(({ name }) => listedValues(set, name) !== null) || visiblePart(whole, scope) === null)
+    throw new PromhiveError('FORBIDDEN', `this request may only silence ${scope.text}`)
+  return whole
 }
 
 /** The matchers without the names of other tenants; null if they name no tenant of the scope. */

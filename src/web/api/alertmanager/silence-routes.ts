@@ -1,5 +1,6 @@
 // /api/v2/silences and /api/v2/silence/{id}. Source: alertmanager api/v2/api.go, api/v2/compat.go, openapi.yaml.
-import { isLabelName, printMatchers } from '../../../alerting/alertmanager/matching/matchers.ts'
+import { isScheduleId } from '../../../../protocols/http/schedules.ts'
+import { isLabelName, printMatchers, type MatcherMode } from '../../../alerting/alertmanager/matching/matchers.ts'
 import {
   silenceState,
   type Silence,
@@ -69,8 +70,10 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       label,
       handler: async ({ parameters }) => {
         const id = idOf(parameters['id']!)
-        if (silences.get(id) === null) return empty(404)
-        await silences.expire(id)
+        // `silence add --schedule` prints the id of a schedule, which users then give to `silence expire`
+        if (isScheduleId(id)) await backend.schedules.end(id)
+        else if (silences.get(id) === null) return empty(404)
+        else await silences.expire(id)
         return empty()
       },
     },
@@ -82,12 +85,11 @@ export function authorOf(caller: ApiRequest['caller'], given: string): string {
   return caller === null ? given : caller.name || 'anonymous'
 }
 
-function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend): SilenceDraft {
-  const refuse = (why: string): never => {
-    throw new PromhiveError('BAD_REQUEST', `Failed to create silence: ${why}`)
-  }
-  const silence = new JsonObject(body, 'silence', '')
-  silence.need('comment', 'createdBy', 'endsAt', 'matchers', 'startsAt')
+function refuse(why: string): never {
+  throw new PromhiveError('BAD_REQUEST', `Failed to create silence: ${why}`)
+}
+
+export function readMatchers(silence: JsonObject, matcherMode: MatcherMode): Matcher[] {
   const matchers = silence.list('matchers').map((one, i): Matcher => {
     const matcher = new JsonObject(one, 'silence', `matchers.${i}.`)
     matcher.need('isRegex', 'name', 'value')
@@ -99,6 +101,13 @@ function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend)
     return { name, kind, value: matcher.text('value') }
   })
   if (matchers.length === 0) throw missingValue('matchers')
+  return matchers
+}
+
+function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend): SilenceDraft {
+  const silence = new JsonObject(body, 'silence', '')
+  silence.need('comment', 'createdBy', 'endsAt', 'matchers', 'startsAt')
+  const matchers = readMatchers(silence, matcherMode)
   const startsAt = silence.time('startsAt')
   const endsAt = silence.time('endsAt')
   if (startsAt === null) throw missingValue('startsAt')
@@ -166,12 +175,11 @@ function silenceJson(silence: Silence, nowMs: number) {
     comment,
     createdBy,
     endsAt: time(endsAtMs),
-    matchers: (matcherSets[0] ?? []).map(({ name, kind, value }) => ({
-      isEqual: kind === '=' || kind === '=~',
-      isRegex: kind === '=~' || kind === '!~',
-      name,
-      value,
-    })),
+    matchers: (matcherSets[0] ?? []).map(matcherJson),
     startsAt: time(startsAtMs),
   }
+}
+
+export function matcherJson({ name, kind, value }: Matcher) {
+  return { isEqual: kind === '=' || kind === '=~', isRegex: kind === '=~' || kind === '!~', name, value }
 }

@@ -3,6 +3,7 @@
 // Mimir's /api/v1/alerts is a tenant's Alertmanager configuration, but Prometheus' is the list of alerts. So clients of
 // Mimir get the base URL /mimir, and also the root if a route prefix has moved Prometheus' API away from there.
 import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
+import { schedulePath, scheduleSkipPath, schedulesPath } from '../../../../protocols/http/schedules.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { plainError } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
@@ -73,6 +74,9 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
     ...['POST', 'DELETE'].map((method) =>
       forward('/alertmanager', method, `/${acknowledgementPath(':fingerprint')}`, 'silence'),
     ),
+    forward('/alertmanager', 'POST', `/${schedulesPath}`, 'silence'),
+    forward('/alertmanager', 'POST', `/${scheduleSkipPath(':id')}`, 'silence'),
+    forward('/alertmanager', 'DELETE', `/${schedulePath(':id')}`, 'silence'),
     forward('/alertmanager', 'GET', '/api/promhive/config', 'configure'),
     ...apiAt('/mimir/alertmanager'),
     ...['GET', 'POST', 'DELETE'].map((method) => ({

@@ -1,9 +1,10 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they
-// currently affect.
+// currently affect. Below them are the schedules, and the time intervals that are muting alerts.
 //
 // In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form.
 import { BellOff, Plus } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import { isScheduleId, schedulesPath, type ScheduleResponse } from '../../../../protocols/http/schedules.ts'
 import { go, useAddress, useChoices, useParameter } from '../navigation/address.ts'
 import { messageOf } from '../server/api.ts'
 import { sendChange } from '../server/changes.ts'
@@ -22,6 +23,8 @@ import { Dialog } from '../design/dialog.tsx'
 import { Empty } from '../design/empty.tsx'
 import { List } from '../design/list.tsx'
 import { PageHeader } from '../design/page-header.tsx'
+import { MutingIntervals, useMutingIntervals } from './silences/muting-intervals.tsx'
+import { ScheduleList } from './silences/schedule-list.tsx'
 import { SilenceRow, type Silence } from './silences/silence-row.tsx'
 import styles from './silences/silences.module.css'
 
@@ -42,7 +45,10 @@ export default function SilencesPage() {
       for (const one of status.silencedBy) counts.set(one, (counts.get(one) ?? 0) + 1)
     return counts
   }, [silenced.answer])
+  const schedules = useApi<readonly ScheduleResponse[]>(alertmanagerPath(schedulesPath), {}, 10_000)
+  const intervals = useMutingIntervals()
   const reload = (): void => {
+    schedules.again()
     silences.again()
     silenced.again()
   }
@@ -87,7 +93,7 @@ export default function SilencesPage() {
     reload()
     if (createdId !== '')
       setUndo({
-        text: 'The silence is set.',
+        text: `The ${isScheduleId(createdId) ? 'schedule' : 'silence'} is set.`,
         run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${createdId}`)),
       })
   }
@@ -95,15 +101,18 @@ export default function SilencesPage() {
   // Expired silences are shown only if the user chooses that state, or selects one by its id
   const wanted = state.length > 0 ? state : id === '' ? ['active', 'pending'] : ['active', 'pending', 'expired']
   const filter = parameters.get('filter') ?? ''
-  const shown = all.filter(
-    (silence) =>
-      (id === '' || silence.id === id) &&
-      wanted.includes(silence.status.state) &&
-      matches(
-        `${search} ${filter.replace(/^\{|\}$/g, '')}`.trim(),
-        `${matchersText(silence.matchers)} ${silence.comment} ${silence.createdBy} ${silence.id}`,
-      ),
-  )
+  const words = `${search} ${filter.replace(/^\{|\}$/g, '')}`.trim()
+  const isSelected = (one: Silence | ScheduleResponse): boolean =>
+    (id === '' || one.id === id) &&
+    matches(words, `${matchersText(one.matchers)} ${one.comment} ${one.createdBy} ${one.id}`)
+  const shown = all.filter((silence) => wanted.includes(silence.status.state) && isSelected(silence))
+  const shownSchedules = (schedules.answer?.data ?? []).filter(isSelected)
+  const shownIntervals = id === '' && intervals !== null ? intervals.filter(({ name }) => matches(words, name)) : []
+  // "No silences" must not suggest that nothing is muted
+  const isEmpty =
+    intervals !== null &&
+    [silences, schedules].every((loaded) => loaded.state === 'current') &&
+    shown.length + shownSchedules.length + shownIntervals.length === 0
   return (
     <>
       <PageHeader title="Silences">
@@ -140,7 +149,7 @@ export default function SilencesPage() {
           </Notice>
         )}
       </div>
-      {silences.state === 'current' && shown.length === 0 && (
+      {isEmpty && (
         <Empty icon={BellOff} title="No silences">
           {id !== ''
             ? `There is no silence ${id}. Expired silences are deleted after some time.`
@@ -164,6 +173,8 @@ export default function SilencesPage() {
         )}
       </div>
       {shown.length > shownMax && <p class="hint">{shown.length - shownMax} more: filter to see them.</p>}
+      {shownSchedules.length > 0 && <ScheduleList schedules={shownSchedules} run={(send) => run(send, null)} />}
+      {shownIntervals.length > 0 && <MutingIntervals intervals={shownIntervals} />}
     </>
   )
 }

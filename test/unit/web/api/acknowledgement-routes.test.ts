@@ -87,7 +87,7 @@ it('acknowledges neither by GET nor an alert that is unknown or resolved', async
 it('lets a tenant withdraw only its own', async () => {
   await rig.ask('POST', path, { name: 'ann' })
   const routes = withScopes(
-    alertmanagerBackend(rig.alertmanager, rig.clock, async () => {}),
+    alertmanagerBackend(rig, rig.clock, async () => {}),
     acknowledgementRoutes,
   )
   expect(routes.map(({ right }) => right)).toEqual(['silence', 'silence'])

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { silenceTimes, timeFieldsOf } from '../../../../src/web/ui/pages/silences/silence-times.ts'
+import { cronOf, cronText, windowText } from '../../../../src/web/ui/pages/silences/recurrence.ts'
+import { readStart, silenceTimes, timeFieldsOf } from '../../../../src/web/ui/pages/silences/silence-times.ts'
 import { timeText } from '../../../../src/web/ui/text.ts'
 
 const at = (hours: number) => Date.UTC(2026, 0, 10) + hours * 3_600_000
@@ -23,4 +24,29 @@ it.each([
 it('shows the length of a scheduled silence, and the rest of an active one', () => {
   expect(timeFieldsOf(times(72, 74), at(0))).toEqual({ start: timeText(at(72)), duration: '2h' })
   expect(timeFieldsOf(times(-5, 24.5), at(0))).toEqual({ start: '', duration: '1d30m' })
+})
+
+it.each([
+  ['sunday 02:00', '2026-01-11 02:00:00'],
+  ['Sat 13:00', '2026-01-10 13:00:00'],
+  ['saturday 9:00', '2026-01-17 09:00:00'],
+  ['tomorrow 02:00', '2026-01-11 02:00:00'],
+  ['sunday 25:00', null],
+  ['someday 02:00', null],
+])('reads the start %s on a Saturday at noon', (text, wanted) => {
+  const ms = readStart(text, new Date(2026, 0, 10, 12).getTime())
+  expect(ms && timeText(ms)).toBe(wanted)
+})
+
+it('converts between the choices for a schedule and cron', () => {
+  const fields = { time: '02:05', days: ['Sun', 'Mon'], cron: ' 0 2 1 * * ' }
+  const expressions = ['daily', 'weekly', 'cron'].map((repeat) => cronOf(repeat, fields))
+  expect(expressions).toEqual(['5 2 * * *', '5 2 * * MON,SUN', '0 2 1 * *'])
+  expect(expressions.map(cronText)).toEqual(['Every day at 02:05', 'Every Mon, Sun at 02:05', null])
+  expect([cronOf('weekly', { ...fields, days: [] }), cronText('0 2 * * SUN#1')]).toEqual(['', null])
+})
+
+it('shows a window in the time zone of its schedule', () => {
+  expect(windowText(times(1, 3), 'Europe/Berlin')).toBe('Sat 2026-01-10 02:00 – 04:00')
+  expect(windowText(times(3, 6), 'America/New_York')).toBe('Fri 2026-01-09 22:00 – Sat 01:00')
 })

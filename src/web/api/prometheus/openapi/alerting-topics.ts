@@ -91,11 +91,14 @@ export const incidents: ApiTopic = {
 
 const fingerprint = inPath('fingerprint', 'The fingerprint of a firing alert, from `/api/v2/alerts`.')
 
+const scheduleId = inPath('id', 'The `id` of a schedule.')
+
 const alertGroup = record({
   group: text,
   receiver: text,
   labels: mapOf(text),
   'owner?': described(mapOf(text), 'The tenant whose saved routes have made the group.'),
+  'mutedBy?': described(listOf(text), 'The time intervals that mute the group now.'),
   nextLookAt: described(text, 'The time of the next flush.'),
 })
 
@@ -190,6 +193,63 @@ export const alertmanager: ApiTopic = {
       needs: '--web.enable-silences',
       summary: 'Withdraw an acknowledgement',
       parameters: [fingerprint],
+      response: {},
+    },
+    {
+      methods: ['POST'],
+      path: '/alertmanager/api/promhive/schedules',
+      right: 'silence',
+      needs: '--web.enable-silences',
+      summary: 'Add a scheduled silence',
+      description:
+        'The body has `matchers`, `createdBy` and `comment` as for a silence, `cron` and `duration`, and optionally ' +
+        '`timezone` (default: UTC), `firstDay`, `lastDay` and `annotations`. Each window becomes an ordinary silence.',
+      body: bareJson(typeNamed('ScheduleRequest')),
+      response: bareJson(typeNamed('ScheduleResponse')),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/schedules',
+      right: 'read',
+      summary: 'List schedules',
+      description: 'Each has its next three windows, including a current one.',
+      response: bareJson(listOf(typeNamed('ScheduleResponse'))),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/schedules/preview',
+      right: 'read',
+      summary: 'Preview a schedule',
+      description: 'Returns the next three windows, or status 400 with the reason why the schedule is invalid.',
+      parameters: [
+        required('cron', 'When windows start, such as `0 2 * * SUN`.'),
+        required('duration', 'The length of each window, such as `2h`.'),
+        timezone,
+        optional('firstDay', 'The first day on which a window may start, such as `2027-03-01`.'),
+        optional('lastDay', 'The last such day.'),
+      ],
+      response: bareJson(typeNamed('SchedulePreviewResponse')),
+    },
+    {
+      methods: ['POST'],
+      path: '/alertmanager/api/promhive/schedules/:id/skip',
+      right: 'silence',
+      needs: '--web.enable-silences',
+      summary: 'Skip a window of a schedule',
+      description:
+        '`startsAt` chooses one of the next 100 windows. The body `{}` skips the current or else the next one.',
+      parameters: [scheduleId],
+      body: bareJson(typeNamed('SkipRequest')),
+      response: bareJson(typeNamed('WindowResponse')),
+    },
+    {
+      methods: ['DELETE'],
+      path: '/alertmanager/api/promhive/schedules/:id',
+      right: 'silence',
+      needs: '--web.enable-silences',
+      summary: 'End a schedule',
+      description: 'Also ends its current window.',
+      parameters: [scheduleId],
       response: {},
     },
     {

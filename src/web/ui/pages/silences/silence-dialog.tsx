@@ -1,5 +1,6 @@
 // A dialog with the form for a silence, filled in for an alert on the page below.
 import { useState } from 'preact/hooks'
+import { isScheduleId } from '../../../../../protocols/http/schedules.ts'
 import { equalMatchers, matchersText } from '../../alerts/matchers.ts'
 import { RowDialog } from '../../alerts/row-dialog.tsx'
 import { Button } from '../../design/button.tsx'
@@ -23,7 +24,9 @@ export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () =
   return (
     <RowDialog title="New silence" close={close}>
       <Problem text={problem} />
-      <div role="status">{made !== '' && <Notice kind="good">The silence is set.</Notice>}</div>
+      <div role="status">
+        {made !== '' && <Notice kind="good">The {isScheduleId(made) ? 'schedule' : 'silence'} is set.</Notice>}
+      </div>
       {made === '' ? (
         <SilenceForm edited={null} filter={filter} comment="" done={(id) => (id === '' ? close() : setMade(id))} />
       ) : (

@@ -1,6 +1,7 @@
-// The form for creating or changing a silence. It shows the affected alerts during typing.
+// The form for creating or changing a silence, and for creating a schedule. It shows the affected alerts during typing.
 import { Pencil, X } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { schedulesPath, type Recurrence, type ScheduleResponse } from '../../../../../protocols/http/schedules.ts'
 import { messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
 import type { SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
@@ -14,8 +15,12 @@ import { Label, Labels } from '../../design/labels.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { rankOf } from '../../alerts/severity.ts'
-import { durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
+import { chosenZone, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
 import { pastNotifications } from './past-notifications.ts'
+import { Preview, RecurrenceInputs, usePreview } from './recurrence-inputs.tsx'
+import { cronOf, type RecurrenceFields, type Repeat } from './recurrence.ts'
+import { DurationInput, TimeInputs } from './time-inputs.tsx'
+import { useSettled } from './use-settled.ts'
 import { silenceTimes, timeFieldsOf, type TimeFields } from './silence-times.ts'
 import { useApiState, useLoadState } from '../../server/load.ts'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
@@ -32,6 +37,15 @@ export type Draft = Readonly<{
   annotations?: LabelSet
 }>
 
+const repeats: readonly (readonly [Repeat, string])[] = [
+  ['once', 'Once'],
+  ['daily', 'Every day'],
+  ['weekly', 'On these days'],
+  ['cron', 'Cron'],
+]
+
+const noRecurrence: RecurrenceFields = { time: '02:00', days: [], cron: '', timezone: '', firstDay: '', lastDay: '' }
+
 export function SilenceForm({
   edited,
   filter,
@@ -43,7 +57,7 @@ export function SilenceForm({
   /** The initial matchers of a new silence. */
   filter: string
   comment: string
-  /** Closes the form. `id` is that of a new silence, for an undo; '' after an edit or a cancellation. */
+  /** Closes the form. `id` is that of a new silence or schedule, for an undo; '' after an edit or a cancellation. */
   done: (id: string) => void
 }) {
   const initialMatchers =
@@ -53,10 +67,12 @@ export function SilenceForm({
   const [fields, change, discard] = useForm(`silence ${edited?.id ?? ''} ${initialMatchers}`, {
     text: initialMatchers,
     timeChanges: {} as Partial<TimeFields>,
+    repeat: 'once' as Repeat,
+    recurrenceFields: noRecurrence,
     author: edited?.createdBy ?? remembered('author') ?? '',
     why: edited?.comment ?? comment,
   })
-  const { text, timeChanges, why } = fields
+  const { text, timeChanges, repeat, recurrenceFields, why } = fields
 
   /** The existing silence that is being changed; null if the form creates one. */
   const stored = edited?.id === '' ? null : edited
@@ -77,29 +93,43 @@ export function SilenceForm({
   const matches = useMatches(text)
   const { found } = matches
 
-  const send = async (): Promise<void> => {
+  const isOnce = repeat === 'once'
+  const { timezone, firstDay, lastDay } = recurrenceFields
+  const cron = cronOf(repeat, recurrenceFields)
+  const recurrence: Recurrence = { cron, duration: span.trim(), timezone, firstDay, lastDay }
+  const preview = usePreview(isOnce || cron === '' || spanMs === null ? null : recurrence)
+  const changeTimes = (some: Partial<TimeFields>): void => change({ timeChanges: { ...timeChanges, ...some } })
+  const chooseRepeat = (chosen: Repeat): void =>
+    change({
+      repeat: chosen,
+      recurrenceFields: {
+        ...recurrenceFields,
+        // The field for cron starts from the simpler choice
+        ...(!isOnce && cron !== '' && { cron }),
+        timezone: timezone || (chosenZone() ?? new Intl.DateTimeFormat().resolvedOptions().timeZone),
+      },
+    })
+
+  const subject = { matchers, createdBy: author, comment: why, annotations: edited?.annotations }
+  /** Returns the id for `done`. */
+  const saveSilence = async (): Promise<string> => {
     // Calculated again, because the start may have passed since the last rendering
     const current = silenceTimes(stored, timeChanges, nowMs())
-    if (typeof current === 'string') return setProblem('The start has passed. Leave it empty to start now.')
+    if (typeof current === 'string') throw new Error('The start has passed. Leave it empty to start now.')
 
+    const id = edited?.id ?? ''
+    const body = { ...(id !== '' && { id }), ...subject, ...current }
+    const saved = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
+    return id === '' ? saved.silenceID : ''
+  }
+  const saveSchedule = async (): Promise<string> =>
+    (await sendChange<ScheduleResponse>('POST', alertmanagerPath(schedulesPath), { ...subject, ...recurrence })).id
+
+  const send = async (): Promise<void> => {
     setSending(true)
     try {
       remember('author', author)
-      const id = edited?.id ?? ''
-      const body = {
-        ...(id !== '' && { id }),
-        matchers,
-        ...current,
-        createdBy: author,
-        comment: why,
-        annotations: edited?.annotations,
-      }
-      const { silenceID } = await sendChange<Readonly<{ silenceID: string }>>(
-        'POST',
-        alertmanagerPath('api/v2/silences'),
-        body,
-      )
-      leave(id === '' ? silenceID : '')
+      leave(await (isOnce ? saveSilence() : saveSchedule()))
     } catch (thrown) {
       setProblem(messageOf(thrown))
       setSending(false)
@@ -108,8 +138,11 @@ export function SilenceForm({
 
   const missing = [
     (matchers === null || matchers.length === 0) && 'matchers',
-    times === 'start' && `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
-    times === 'duration' && 'a duration such as 2h',
+    !isOnce &&
+      cron === '' &&
+      (repeat === 'cron' ? 'a cron expression' : repeat === 'weekly' ? 'days and a start' : 'a start'),
+    isOnce && times === 'start' && `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
+    (isOnce ? times === 'duration' : spanMs === null) && 'a duration such as 2h',
     author === '' && 'your name',
     why === '' && 'a comment',
   ].filter((what) => what !== false)
@@ -125,13 +158,22 @@ export function SilenceForm({
         if (isReady && !isSending) void send()
       }}
     >
+      {stored === null && <Segments label="Repeat" value={repeat} choose={chooseRepeat} options={repeats} />}
       <MatchersInput text={text} startsAsText={text !== initialMatchers} set={(next) => change({ text: next })} />
-      <TimeInputs
-        start={start}
-        span={span}
-        times={times}
-        change={(some) => change({ timeChanges: { ...timeChanges, ...some } })}
-      />
+      {isOnce ? (
+        <TimeInputs start={start} duration={span} times={times} change={changeTimes} />
+      ) : (
+        <>
+          <RecurrenceInputs
+            repeat={repeat}
+            fields={recurrenceFields}
+            change={(some) => change({ recurrenceFields: { ...recurrenceFields, ...some } })}
+          >
+            <DurationInput duration={span} change={changeTimes} />
+          </RecurrenceInputs>
+          <Preview of={preview} timezone={timezone} />
+        </>
+      )}
       <div class={styles.fields}>
         <label>
           Your name
@@ -163,7 +205,7 @@ export function SilenceForm({
       <DialogActions>
         <Button onClick={() => leave('')}>Cancel</Button>
         <Button type="submit" kind="primary" disabled={!isReady || isSending}>
-          {spanMs === null ? 'Silence' : `Silence for ${durationText(spanMs)}`}
+          {!isOnce ? 'Add schedule' : spanMs === null ? 'Silence' : `Silence for ${durationText(spanMs)}`}
         </Button>
       </DialogActions>
       {!isReady && <p class={styles.missing}>Still missing: {missing.join(', ')}.</p>}
@@ -195,6 +237,7 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
           Matchers
           <textarea
             rows={3}
+            autofocus={text === ''}
             spellcheck={false}
             value={text}
             aria-invalid={matchers === null}
@@ -229,56 +272,10 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
   )
 }
 
-type TimeProps = Readonly<{
-  start: string
-  span: string
-  times: ReturnType<typeof silenceTimes>
-  change: (fields: Partial<TimeFields>) => void
-}>
-
-function TimeInputs({ start, span, times, change }: TimeProps) {
-  return (
-    <>
-      <div class={styles.fields}>
-        <label class={styles.wide}>
-          Start
-          <input
-            value={start}
-            placeholder="now"
-            aria-invalid={times === 'start'}
-            onInput={(event) => change({ start: event.currentTarget.value })}
-          />
-        </label>
-        <label>
-          Duration
-          <input
-            value={span}
-            aria-invalid={times === 'duration'}
-            onInput={(event) => change({ duration: event.currentTarget.value })}
-          />
-        </label>
-        <Segments
-          label="Usual lengths"
-          value={span}
-          choose={(duration) => change({ duration })}
-          options={['1h', '2h', '4h', '1d', '1w'].map((one) => [one, one] as const)}
-        />
-      </div>
-      {typeof times !== 'string' && <p class="hint small">Ends at {timeText(Date.parse(times.endsAt)).slice(0, 16)}</p>}
-    </>
-  )
-}
-
 /** The alerts that these matchers select, and the notifications sent about them. Requested after a pause in typing. */
 function useMatches(text: string) {
-  const [settled, setSettled] = useState(text)
-  useEffect(() => {
-    const timer = window.setTimeout(() => setSettled(text), 250)
-    return () => window.clearTimeout(timer)
-  }, [text])
-
   // While the user types, there are no matchers. The empty path and the null key then prevent both requests
-  const matchers = settled === text ? (readMatchers(text) ?? []) : []
+  const matchers = useSettled(text) ? (readMatchers(text) ?? []) : []
   const filter = matchers.map(matcherText)
   const pathOf = (path: string): string => (filter.length === 0 ? '' : alertmanagerPath(path))
   const alerts = useApiState<readonly SentAlert[]>(pathOf('api/v2/alerts'), { filter }, 10_000)

@@ -1,6 +1,7 @@
 // A silence in the list: its matchers, author, comment and times, and the number of alerts that it silences.
 import { BellOff, CircleStop, Pencil, RotateCw, UserCheck } from 'lucide'
 import { parseAcknowledgementComment } from '../../../../../protocols/http/acknowledgements.ts'
+import { parseOccurrenceId } from '../../../../../protocols/http/schedules.ts'
 import { matchersText, operatorOf } from '../../alerts/matchers.ts'
 import { Button, LinkButton } from '../../design/button.tsx'
 import { Label, Long } from '../../design/labels.tsx'
@@ -39,7 +40,9 @@ export function SilenceRow({
         <b>
           <Long text={note === undefined ? comment : `Acknowledged${note === '' ? '' : `: ${note}`}`} />
         </b>{' '}
-        <span class="quiet">by {createdBy}</span>
+        <span class="quiet">
+          {parseOccurrenceId(id) !== null && 'scheduled '}by {createdBy}
+        </span>
         <div class={styles.matchers}>
           {matchers.map((matcher, i) => (
             <Label key={i} name={matcher.name} operator={operatorOf(matcher)} value={matcher.value} />

@@ -19,6 +19,23 @@ export function timeFieldsOf(stored: SilenceTimes | null, nowMs: number): TimeFi
   }
 }
 
+const dayNames = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
+
+/** Reads what `readTime` reads, and also `tomorrow 02:00` and `sunday 02:00`, which is the next such time. */
+export function readStart(text: string, nowMs: number): number | null {
+  const [, word, clock = ''] = /^\s*([a-z]{3,}),?\s+(\d\d?:\d\d)\s*$/.exec(text.toLowerCase()) ?? []
+  if (word === undefined) return readTime(text)
+
+  const todayMs = Date.parse(timeText(nowMs).slice(0, 10))
+  for (let days = 0; days <= 7; days++) {
+    const day = new Date(todayMs + days * 86_400_000)
+    if (word === 'tomorrow' ? days !== 1 : !dayNames[day.getUTCDay()]!.startsWith(word)) continue
+    const ms = readTime(`${day.toISOString().slice(0, 10)} ${clock.padStart(5, '0')}`)
+    if (ms === null || ms > nowMs) return ms
+  }
+  return null
+}
+
 /** The times to save, or the name of the invalid field. @param changes only the fields that the user has edited. */
 export function silenceTimes(
   stored: SilenceTimes | null,
@@ -30,7 +47,11 @@ export function silenceTimes(
   const { start, duration } = { ...timeFieldsOf(stored, nowMs), ...changes }
   const storedMs = stored === null ? nowMs : Date.parse(stored.startsAt)
   const wantedMs =
-    changes.start === undefined ? Math.max(storedMs, nowMs) : /^\s*(now)?\s*$/.test(start) ? nowMs : readTime(start)
+    changes.start === undefined
+      ? Math.max(storedMs, nowMs)
+      : /^\s*(now)?\s*$/.test(start)
+        ? nowMs
+        : readStart(start, nowMs)
   // `02:00`, typed in the evening, is a time of today, and must not silence at once. The current minute is accepted
   if (wantedMs === null || wantedMs <= nowMs - 60_000) return 'start'
   const end = new Date(Math.max(wantedMs, nowMs) + (readDuration(duration) ?? NaN))

@@ -1,0 +1,80 @@
+// Stores a schedule as a silence, its "record", so that every Alertmanager keeps it, backs it up and passes it on.
+//
+//   id         the schedule's (protocols/http/schedules.ts)
+//   matchers   the schedule's, and promhive_schedule="‹id›"
+//   times      it began and ended on 2000-01-01
+//   comment    Promhive schedule: {"cron":"0 2 * * SUN","durationMs":7200000,"timezone":"Europe/Berlin",…}
+//              or, in the version that ends it: Promhive schedule, ended
+//
+// A record mutes nothing, because it has expired. For the same reason, no Alertmanager lets users edit or expire it.
+// They can only copy it, and the copy matches no alert, because of the added matcher. Alertmanagers delete a silence at
+// the time that comes with it (`expiresAtNs`), whatever their retention is.
+//
+// A record that stays pending would be easier to find, but one edit would end the schedule or mute for years.
+import { count, object, text, withDefault } from '../../src/core/base/shape.ts'
+import { equals, type Matcher } from '../../src/core/model/matcher.ts'
+import type { Silence } from './silence.ts'
+
+export type Timing = Readonly<{
+  cron: string
+  durationMs: number
+  timezone: string
+  /** Such as `2027-03-01`; null: no limit. */
+  firstDay: string | null
+  lastDay: string | null
+}>
+
+export type Schedule = Timing &
+  Pick<Silence, 'id' | 'createdBy' | 'comment' | 'annotations'> &
+  Readonly<{ matchers: readonly Matcher[]; createdAtMs: number }>
+
+/** `unknown`: a later release has written it. */
+export type ScheduleRecord = Readonly<{ kind: 'running'; schedule: Schedule } | { kind: 'ended' } | { kind: 'unknown' }>
+
+const prefix = 'Promhive schedule: '
+const endedComment = 'Promhive schedule, ended'
+const longAgoMs = Date.UTC(2000, 0, 1)
+
+const day = withDefault<string | null>(text, null)
+const commentShape = object({
+  cron: text,
+  durationMs: count,
+  timezone: text,
+  firstDay: day,
+  lastDay: day,
+  comment: text,
+  createdAtMs: count,
+})
+
+export function recordOf(schedule: Schedule): Silence {
+  const { id, matchers, createdBy, annotations, cron, durationMs, timezone, comment, createdAtMs } = schedule
+  const days = { firstDay: schedule.firstDay ?? undefined, lastDay: schedule.lastDay ?? undefined }
+  return {
+    id,
+    matcherSets: [[...matchers, equals('promhive_schedule', id)]],
+    startsAtMs: longAgoMs,
+    endsAtMs: longAgoMs,
+    updatedAtMs: createdAtMs,
+    createdBy,
+    comment: prefix + JSON.stringify({ cron, durationMs, timezone, ...days, comment, createdAtMs }),
+    annotations,
+  }
+}
+
+/** The version that ends a schedule. It keeps the matchers, which name the tenant against whose limit it counts. */
+export function endedRecordOf(schedule: Schedule, nowMs: number): Silence {
+  const updatedAtMs = Math.max(nowMs, schedule.createdAtMs + 1)
+  return { ...recordOf(schedule), updatedAtMs, comment: endedComment, annotations: {} }
+}
+
+export function readRecord({ id, matcherSets, createdBy, comment, annotations }: Silence): ScheduleRecord {
+  if (comment === endedComment) return { kind: 'ended' }
+  if (!comment.startsWith(prefix)) return { kind: 'unknown' }
+  try {
+    const fields = commentShape(JSON.parse(comment.slice(prefix.length)), '')
+    const matchers = matcherSets[0]!.slice(0, -1)
+    return { kind: 'running', schedule: { ...fields, id, matchers, createdBy, annotations } }
+  } catch {
+    return { kind: 'unknown' }
+  }
+}

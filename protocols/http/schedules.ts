@@ -1,0 +1,83 @@
+// Scheduled silences in the API: requests, responses, and the ids that link each window's silence to its schedule.
+//
+//   a schedule                 1f0c2a9e-77b1-8c3d-9a10-000000000000
+//   the silence of a window    1f0c2a9e-77b1-8c3d-9a10-01a2f3b4c5d6   (ends with the window's start in milliseconds)
+//
+// Both are UUIDs of version 8, and all other silences have version 4. No Alertmanager lets a client choose an id, so an
+// edited comment or a copy cannot make a silence part of a schedule.
+
+/** GET lists the schedules, and POST adds one. Relative to the Alertmanager's URL. */
+export const schedulesPath = 'api/promhive/schedules'
+/** GET checks a `Recurrence`, given as parameters, and returns its next windows. */
+export const schedulePreviewPath = `${schedulesPath}/preview`
+/** DELETE ends the schedule. */
+export const schedulePath = (id: string): string => `${schedulesPath}/${id}`
+/** POST skips one window. */
+export const scheduleSkipPath = (id: string): string => `${schedulePath(id)}/skip`
+
+/** When a schedule mutes. */
+export type Recurrence = Readonly<{
+  /** When windows start: five fields, such as `0 2 * * SUN`. */
+  cron: string
+  /** The length of each window, such as `2h`. */
+  duration: string
+  /** Such as `Europe/Berlin`. Default: `UTC`. */
+  timezone?: string
+  /** The first day on which a window may start, in that time zone: `2027-03-01`. */
+  firstDay?: string
+  /** The last such day. */
+  lastDay?: string
+}>
+
+export type ScheduleMatcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual: boolean }>
+
+export type ScheduleRequest = Recurrence &
+  Readonly<{
+    matchers: readonly ScheduleMatcher[]
+    /** With an access file, the caller's name replaces it. */
+    createdBy: string
+    comment: string
+    annotations?: Readonly<Record<string, string>>
+  }>
+
+export type WindowTimes = Readonly<{ startsAt: string; endsAt: string }>
+
+export type WindowResponse = WindowTimes &
+  Readonly<{
+    /** The silence exists at the latest when the previous window starts. */
+    silenceID: string
+    /** `skipped` also if its silence has been expired. */
+    state: 'active' | 'pending' | 'skipped'
+  }>
+
+export type ScheduleResponse = ScheduleRequest &
+  Readonly<{
+    id: string
+    timezone: string
+    createdAt: string
+    /** The first three windows that are not over. */
+    next: readonly WindowResponse[]
+  }>
+
+export type SchedulePreviewResponse = Readonly<{ next: readonly WindowTimes[] }>
+
+export type SkipRequest = Readonly<{
+  /** The start of the window. Default: the current window, or else the next one. */
+  startsAt?: string
+}>
+
+const idPattern = /^([0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[0-9a-f]{4}-)([0-9a-f]{12})$/
+const noStart = '0'.repeat(12)
+
+export const scheduleIdFrom = (uuid: string): string => `${uuid.slice(0, 14)}8${uuid.slice(15, 24)}${noStart}`
+
+export const isScheduleId = (id: string): boolean => id.endsWith(noStart) && idPattern.test(id)
+
+export const occurrenceId = (scheduleId: string, startMs: number): string =>
+  scheduleId.slice(0, 24) + startMs.toString(16).padStart(12, '0')
+
+/** An occurrence is the silence of one window. Null for the id of any other silence. */
+export function parseOccurrenceId(id: string): Readonly<{ scheduleId: string; startMs: number }> | null {
+  const [, prefix, start = noStart] = idPattern.exec(id) ?? []
+  return start === noStart ? null : { scheduleId: `${prefix}${noStart}`, startMs: Number.parseInt(start, 16) }
+}

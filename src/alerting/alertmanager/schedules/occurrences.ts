@@ -1,0 +1,69 @@
+// The versions of silences that a schedule writes. An occurrence is the silence of one window.
+//
+// All peers create the same occurrence, with the same id and update time, so they need no leader. That time is older
+// than the schedule, so any change by a user wins over it, also against a peer that creates the occurrence later.
+import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
+import type { MeshSilence, Silence } from '../../../../protocols/alertmanager/silence.ts'
+import { msToNs, nsToMs } from '../../../../protocols/alertmanager/timestamp.ts'
+import { occurrenceId } from '../../../../protocols/http/schedules.ts'
+import type { Window } from './calendar.ts'
+
+/** @param keptUntilMs when all Alertmanagers delete it. */
+export function meshOf(silence: Silence, keptUntilMs: number): MeshSilence {
+  return {
+    silence,
+    startsAtNs: msToNs(silence.startsAtMs),
+    endsAtNs: msToNs(silence.endsAtMs),
+    updatedAtNs: msToNs(silence.updatedAtMs),
+    expiresAtNs: msToNs(keptUntilMs),
+    rememberNs: 0n,
+    unknown: new Uint8Array(0),
+  }
+}
+
+export function occurrenceOf(schedule: Schedule, { startMs, endMs }: Window): Silence {
+  const { id, matchers, createdBy, comment, annotations, createdAtMs } = schedule
+  return {
+    id: occurrenceId(id, startMs),
+    matcherSets: [matchers],
+    // A schedule that is added during a window has not muted the part before
+    startsAtMs: Math.max(startMs, createdAtMs),
+    endsAtMs: endMs,
+    updatedAtMs: createdAtMs - 1,
+    createdBy,
+    comment,
+    annotations,
+  }
+}
+
+/** The next version of a silence, which has expired at `nowMs`. It is kept for as long as the present one. */
+export function expired(mesh: MeshSilence, nowMs: number): MeshSilence {
+  const { startsAtMs, updatedAtMs } = mesh.silence
+  const times = { startsAtMs: Math.min(startsAtMs, nowMs), endsAtMs: nowMs }
+  const silence = { ...mesh.silence, ...times, updatedAtMs: Math.max(nowMs, updatedAtMs + 1) }
+  return meshOf(silence, nsToMs(mesh.expiresAtNs))
+}
+
+/** A version that replaces `edited` and has other times. It is only 1 ns newer, so that a user's later change wins. */
+export function corrected(edited: MeshSilence, times: Pick<Silence, 'startsAtMs' | 'endsAtMs'>): MeshSilence {
+  const { startsAtMs, endsAtMs } = times
+  return {
+    ...edited,
+    silence: { ...edited.silence, startsAtMs, endsAtMs },
+    startsAtNs: msToNs(startsAtMs),
+    endsAtNs: msToNs(endsAtMs),
+    updatedAtNs: edited.updatedAtNs + 1n,
+  }
+}
+
+/**
+ * The version that keeps an unexpired occurrence from muting outside its window; null if it is within the window.
+ * @param window null if the schedule has ended, or if a new time zone database has moved the window.
+ */
+export function confined(mesh: MeshSilence, window: Window | null, nowMs: number): MeshSilence | null {
+  if (window === null) return expired(mesh, nowMs)
+  const startsAtMs = Math.max(mesh.silence.startsAtMs, window.startMs)
+  const endsAtMs = Math.min(mesh.silence.endsAtMs, window.endMs)
+  if (startsAtMs === mesh.silence.startsAtMs && endsAtMs === mesh.silence.endsAtMs) return null
+  return startsAtMs < endsAtMs ? corrected(mesh, { startsAtMs, endsAtMs }) : expired(mesh, nowMs)
+}

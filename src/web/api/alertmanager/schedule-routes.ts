@@ -1,0 +1,145 @@
+// /api/promhive/schedules, an extension of Promhive: silences that repeat (protocols/http/schedules.ts).
+import type { Timing } from '../../../../protocols/alertmanager/schedule.ts'
+import {
+  schedulePath,
+  schedulePreviewPath,
+  scheduleSkipPath,
+  schedulesPath,
+  type Recurrence,
+  type SchedulePreviewResponse,
+  type ScheduleResponse,
+  type WindowResponse,
+  type WindowTimes,
+} from '../../../../protocols/http/schedules.ts'
+import { printMatchers } from '../../../alerting/alertmanager/matching/matchers.ts'
+import type { Window } from '../../../alerting/alertmanager/schedules/calendar.ts'
+import type { PlannedSchedule, PlannedWindow } from '../../../alerting/alertmanager/schedules/scheduler.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { parseDuration, printDuration } from '../../../core/model/duration.ts'
+import { labelsToObject } from '../../../core/model/labels.ts'
+import { momentOf } from '../../../core/model/moment.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
+import type { AlertmanagerBackend } from './backend.ts'
+import { JsonObject, readJson } from './json-body.ts'
+import { apiTime, empty, json } from './responses.ts'
+import { authorOf, matcherJson, readMatchers } from './silence-routes.ts'
+
+/** Enough for a list of all minutes and hours. */
+const cronLengthMax = 500
+
+export function scheduleRoutes(backend: AlertmanagerBackend): Route[] {
+  const { schedules } = backend
+  const reading = { methods: ['GET'], right: 'read', forTenants: true, api: true } as const
+  const changing = { right: 'silence', forTenants: true, api: true } as const
+  return [
+    {
+      ...reading,
+      path: `/${schedulesPath}`,
+      handler: async () => json((await schedules.list()).toSorted(byNextWindow).map(scheduleJson)),
+    },
+    {
+      ...reading,
+      path: `/${schedulePreviewPath}`,
+      handler: async ({ form }) => {
+        const windows = await schedules.preview(readTiming((name) => form.first(name) ?? ''))
+        return json({ next: windows.map(timesJson) } satisfies SchedulePreviewResponse)
+      },
+    },
+    {
+      ...changing,
+      methods: ['POST'],
+      path: `/${schedulesPath}`,
+      ownBody: true,
+      handler: async (request) => json(scheduleJson(await add(backend, request))),
+    },
+    {
+      ...changing,
+      methods: ['POST'],
+      path: `/${scheduleSkipPath(':id')}`,
+      label: `/${scheduleSkipPath('{id}')}`,
+      ownBody: true,
+      handler: async (request) => {
+        const startsAt = new JsonObject(await readJson(request, 'window'), 'window', '').time('startsAt')
+        const window = await schedules.skip(request.parameters['id']!, startsAt?.ms ?? null)
+        request.audited['silence'] = window.silenceId
+        return json(windowJson(window))
+      },
+    },
+    {
+      ...changing,
+      methods: ['DELETE'],
+      path: `/${schedulePath(':id')}`,
+      label: `/${schedulePath('{id}')}`,
+      handler: async ({ parameters }) => {
+        await schedules.end(parameters['id']!)
+        return empty()
+      },
+    },
+  ]
+}
+
+function refuse(why: string): never {
+  throw new PromhiveError('BAD_REQUEST', `invalid schedule: ${why}`)
+}
+
+async function add({ schedules, matcherMode }: AlertmanagerBackend, request: ApiRequest): Promise<PlannedSchedule> {
+  const fields = new JsonObject(await readJson(request, 'schedule'), 'schedule', '')
+  fields.need('comment', 'createdBy', 'cron', 'duration', 'matchers')
+  const matchers = readMatchers(fields, matcherMode)
+  request.audited['matchers'] = printMatchers(matchers)
+
+  const schedule = await schedules.add({
+    ...readTiming((name) => fields.text(name)),
+    matchers,
+    createdBy: authorOf(request.caller, fields.text('createdBy')),
+    comment: fields.text('comment'),
+    annotations: labelsToObject(fields.pairs('annotations', { keepEmpty: true })),
+  })
+  request.audited['schedule'] = schedule.id
+  return schedule
+}
+
+/** @param textOf returns '' for a missing field. */
+function readTiming(textOf: (name: keyof Recurrence) => string): Timing {
+  const cron = textOf('cron').trim()
+  if (cron.length > cronLengthMax) refuse(`the cron expression has more than ${cronLengthMax} characters`)
+
+  const { ms: durationMs, problem } = parseDuration(textOf('duration'))
+  if (problem !== null) refuse(problem)
+  if (durationMs <= 0) refuse('the duration must be above 0')
+
+  const days = { firstDay: textOf('firstDay') || null, lastDay: textOf('lastDay') || null }
+  return { cron, durationMs, timezone: textOf('timezone') || 'UTC', ...days }
+}
+
+const byNextWindow = (a: PlannedSchedule, b: PlannedSchedule): number =>
+  (a.next[0]?.startMs ?? 0) - (b.next[0]?.startMs ?? 0) || a.createdAtMs - b.createdAtMs
+
+const timeJson = (ms: number): string => apiTime(momentOf(ms))
+
+const timesJson = ({ startMs, endMs }: Window): WindowTimes => ({
+  startsAt: timeJson(startMs),
+  endsAt: timeJson(endMs),
+})
+
+function windowJson(window: PlannedWindow): WindowResponse {
+  return { ...timesJson(window), silenceID: window.silenceId, state: window.state }
+}
+
+function scheduleJson(schedule: PlannedSchedule): ScheduleResponse {
+  const { id, matchers, cron, durationMs, timezone, firstDay, lastDay, createdBy, comment, annotations } = schedule
+  return {
+    id,
+    matchers: matchers.map(matcherJson),
+    cron,
+    duration: printDuration(durationMs),
+    timezone,
+    ...(firstDay !== null && { firstDay }),
+    ...(lastDay !== null && { lastDay }),
+    createdBy,
+    createdAt: timeJson(schedule.createdAtMs),
+    comment,
+    ...(Object.keys(annotations).length > 0 && { annotations }),
+    next: schedule.next.map(windowJson),
+  }
+}

@@ -1,0 +1,101 @@
+// The fields of the form that say when a silence repeats, and the next windows that result from them.
+import type { ComponentChildren } from 'preact'
+import { useMemo } from 'preact/hooks'
+import {
+  schedulePreviewPath,
+  type Recurrence,
+  type SchedulePreviewResponse,
+} from '../../../../../protocols/http/schedules.ts'
+import { Button } from '../../design/button.tsx'
+import { Choice } from '../../design/choices.tsx'
+import { Problem } from '../../design/notice.tsx'
+import { nowMs } from '../../server/clock.ts'
+import { useApiState, type LoadedApi } from '../../server/load.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
+import { weekdays, windowText, type RecurrenceFields, type Repeat } from './recurrence.ts'
+import styles from './silence-form.module.css'
+import { useSettled } from './use-settled.ts'
+
+type Props = Readonly<{
+  repeat: Repeat
+  fields: RecurrenceFields
+  change: (some: Partial<RecurrenceFields>) => void
+  /** The field for the duration. */
+  children: ComponentChildren
+}>
+
+export function RecurrenceInputs({ repeat, fields, change, children }: Props) {
+  const { days, timezone } = fields
+  const zones = useMemo(() => [...new Set([timezone, 'UTC', ...Intl.supportedValuesOf('timeZone')])].sort(), [])
+  const bound = (name: 'time' | 'cron' | 'firstDay' | 'lastDay') => ({
+    value: fields[name],
+    onInput: (event: Readonly<{ currentTarget: HTMLInputElement }>) => change({ [name]: event.currentTarget.value }),
+  })
+  const toggle = (day: string): void =>
+    change({ days: days.includes(day) ? days.filter((one) => one !== day) : [...days, day] })
+
+  return (
+    <>
+      {repeat === 'weekly' && (
+        <div class={styles.days} role="group" aria-label="Days">
+          {weekdays.map((day) => (
+            <Button key={day} aria-pressed={days.includes(day)} onClick={() => toggle(day)} children={day} />
+          ))}
+        </div>
+      )}
+      <div class={styles.fields}>
+        {repeat === 'cron' ? (
+          <label class={styles.wide}>
+            Cron expression
+            <input {...bound('cron')} placeholder="0 2 * * SUN" spellcheck={false} autocapitalize="off" />
+          </label>
+        ) : (
+          <label class={styles.picked}>
+            Start
+            <input {...bound('time')} type="time" />
+          </label>
+        )}
+        {children}
+        <label class={styles.wide}>
+          Time zone
+          <Choice value={timezone} choose={(name) => change({ timezone: name })} options={zones} />
+        </label>
+      </div>
+      {repeat === 'cron' && <p class="hint small">Minute, hour, day of the month, month and day of the week.</p>}
+      <div class={styles.fields}>
+        <label class={styles.picked}>
+          First day (optional)
+          <input {...bound('firstDay')} type="date" />
+        </label>
+        <label class={styles.picked}>
+          Last day (optional)
+          <input {...bound('lastDay')} type="date" />
+        </label>
+      </div>
+    </>
+  )
+}
+
+/** Asks the server, which decides on the windows, after a pause in typing. @param recurrence null: incomplete. */
+export function usePreview(recurrence: Recurrence | null): LoadedApi<SchedulePreviewResponse> {
+  const isSettled = useSettled(JSON.stringify(recurrence))
+  return useApiState(recurrence !== null && isSettled ? alertmanagerPath(schedulePreviewPath) : '', { ...recurrence })
+}
+
+export function Preview({ of, timezone }: Readonly<{ of: ReturnType<typeof usePreview>; timezone: string }>) {
+  const windows = of.isWanted ? (of.answer?.data.next ?? []) : []
+  return (
+    <>
+      <Problem text={of.problem} />
+      <div class={styles.preview} role="status">
+        {windows.length > 0 && <b>Next times</b>}
+        {windows.map((window) => (
+          <div key={window.startsAt}>
+            {windowText(window, timezone)}
+            {Date.parse(window.startsAt) <= nowMs() && ' (mutes at once)'}
+          </div>
+        ))}
+      </div>
+    </>
+  )
+}

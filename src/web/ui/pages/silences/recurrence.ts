@@ -1,0 +1,53 @@
+// Converts between the choices of the form, such as "every day at 02:00", and the cron expressions of schedules.
+import type { Recurrence, WindowTimes } from '../../../../../protocols/http/schedules.ts'
+
+export type Repeat = 'once' | 'daily' | 'weekly' | 'cron'
+
+export const weekdays = ['Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun'] as const
+
+/** Each is '' while it is empty. */
+export type RecurrenceFields = Readonly<{
+  /** `02:00`. */
+  time: string
+  days: readonly string[]
+  cron: string
+  timezone: string
+  firstDay: string
+  lastDay: string
+}>
+
+/** '' while a field is missing. */
+export function cronOf(repeat: Repeat, { time, days, cron }: RecurrenceFields): string {
+  if (repeat === 'cron') return cron.trim()
+  const chosen = repeat === 'weekly' ? weekdays.filter((day) => days.includes(day)).join(',') : '*'
+  if (time === '' || chosen === '') return ''
+  const [hour, minute] = time.split(':').map(Number)
+  return `${minute} ${hour} * * ${chosen.toUpperCase()}`
+}
+
+/** `Every Sat, Sun at 02:00`; null for an expression that the simple choices cannot make. */
+export function cronText(cron: Recurrence['cron']): string | null {
+  const [, minute = '', hour = '', days] = /^(\d\d?) (\d\d?) \* \* (\S+)$/.exec(cron) ?? []
+  if (days === undefined) return null
+  const names = days.split(',').map((name) => weekdays.find((day) => day.toUpperCase() === name.toUpperCase()))
+  if (days !== '*' && names.includes(undefined)) return null
+  return `Every ${days === '*' ? 'day' : names.join(', ')} at ${hour.padStart(2, '0')}:${minute.padStart(2, '0')}`
+}
+
+/** `Sun 2027-03-07 02:00 – 04:00`, in the time zone of the schedule. */
+export function windowText({ startsAt, endsAt }: WindowTimes, timeZone: string): string {
+  const partsOf = (time: string): Readonly<{ weekday: string; date: string; clock: string }> => {
+    const at = new Date(time)
+    return {
+      weekday: at.toLocaleDateString('en', { timeZone, weekday: 'short' }),
+      // The Swedish locale writes dates and times in this form
+      date: at.toLocaleDateString('sv-SE', { timeZone }),
+      clock: at.toLocaleTimeString('sv-SE', { timeZone, timeStyle: 'short' }),
+    }
+  }
+  const start = partsOf(startsAt)
+  const end = partsOf(endsAt)
+  const days = (Date.parse(end.date) - Date.parse(start.date)) / 86_400_000
+  const endDay = days === 0 ? '' : days < 7 ? `${end.weekday} ` : `${end.date} `
+  return `${start.weekday} ${start.date} ${start.clock} – ${endDay}${end.clock}`
+}

@@ -1,0 +1,112 @@
+// The schedules on the page Silences, each with its next windows. Users can skip a window, or end the schedule.
+import { BellOff, CalendarClock, CircleStop } from 'lucide'
+import { useState } from 'preact/hooks'
+import {
+  schedulePath,
+  scheduleSkipPath,
+  type ScheduleResponse,
+  type SkipRequest,
+  type WindowResponse,
+} from '../../../../../protocols/http/schedules.ts'
+import { operatorOf } from '../../alerts/matchers.ts'
+import { Button } from '../../design/button.tsx'
+import { Label, Long } from '../../design/labels.tsx'
+import { List } from '../../design/list.tsx'
+import { State } from '../../design/state.tsx'
+import { Sure } from '../../parts/sure.tsx'
+import { may } from '../../server/caller.ts'
+import { sendChange } from '../../server/changes.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
+import { cronText, windowText } from './recurrence.ts'
+import styles from './silences.module.css'
+
+/** A change that cannot be undone, and therefore waits for a confirmation. */
+type Question = Readonly<{ action: string; text: string; send: () => Promise<unknown> }>
+
+type Props = Readonly<{ schedules: readonly ScheduleResponse[]; run: (send: Question['send']) => void }>
+
+export function ScheduleList({ schedules, run }: Props) {
+  const [question, ask] = useState<Question | null>(null)
+  return (
+    <section class={styles.container}>
+      <h2>Schedules</h2>
+      <List>
+        {schedules.map((schedule) => (
+          <ScheduleRow key={schedule.id} schedule={schedule} ask={ask} />
+        ))}
+      </List>
+      {question !== null && (
+        <Sure action={question.action} act={() => run(question.send)} close={() => ask(null)}>
+          {question.text}
+        </Sure>
+      )}
+    </section>
+  )
+}
+
+function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; ask: (question: Question) => void }>) {
+  const { id, matchers, cron, duration, timezone, lastDay, comment, createdBy, next } = schedule
+  const isMuting = next.some(({ state }) => state === 'active')
+  const skip = (window: WindowResponse): void =>
+    ask({
+      action: 'Skip window',
+      text: `“${comment}” will not mute on ${windowText(window, timezone)}. This cannot be undone.`,
+      send: () =>
+        sendChange('POST', alertmanagerPath(scheduleSkipPath(id)), { startsAt: window.startsAt } satisfies SkipRequest),
+    })
+  const end = (): void =>
+    ask({
+      action: 'End schedule',
+      text: `“${comment}” will ${isMuting ? 'stop muting now, and ' : ''}never mute again. This cannot be undone.`,
+      send: () => sendChange('DELETE', alertmanagerPath(schedulePath(id))),
+    })
+
+  return (
+    <li class={styles.schedule}>
+      <div class={styles.state}>
+        <State of={isMuting ? 'good' : 'waiting'} icon={isMuting ? BellOff : CalendarClock} isBadge>
+          {isMuting ? 'active' : 'planned'}
+        </State>
+      </div>
+      <div class={styles.subject}>
+        <b>
+          <Long text={comment} />
+        </b>{' '}
+        <span class="quiet">by {createdBy}</span>
+        <div>
+          {cronText(cron) ?? <code>{cron}</code>} for {duration}{' '}
+          <span class="quiet">
+            {timezone}
+            {lastDay !== undefined && `, until ${lastDay}`}
+          </span>
+        </div>
+        <div class={styles.matchers}>
+          {matchers.map((matcher, i) => (
+            <Label key={i} name={matcher.name} operator={operatorOf(matcher)} value={matcher.value} />
+          ))}
+        </div>
+      </div>
+      <div class={styles.windows}>
+        {next.length === 0 && <State of="bad">Does not mute: see the log</State>}
+        {next.map((window) => {
+          const text = windowText(window, timezone)
+          return window.state === 'skipped' ? (
+            <div key={window.silenceID} class="quiet">
+              <s>{text}</s> <span>Skipped</span>
+            </div>
+          ) : (
+            <div key={window.silenceID}>
+              {text}
+              {may('silence') && (
+                <Button kind="plain" isSmall aria-label={`Skip ${text}`} onClick={() => skip(window)} children="Skip" />
+              )}
+            </div>
+          )
+        })}
+      </div>
+      <div class={styles.actions}>
+        {may('silence') && <Button icon={CircleStop} isSmall onClick={end} children="End" />}
+      </div>
+    </li>
+  )
+}
