@@ -1,5 +1,5 @@
-// Follows the README from top to bottom on Debian machines, and then the way back in docs/hive-settings.md. An outage
-// must page at every step. Alone: npm run test:debian -- readme. ROWS is a pattern that selects setups by title.
+// Follows the README from a trial to a hive on Debian machines, and then the way back in docs/hive-settings.md. An
+// outage must page at every step. Alone: npm run test:debian -- readme. ROWS is a pattern that selects setups by title.
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { until } from '../support/processes.ts'
@@ -8,7 +8,7 @@ import { soon, type Site } from './migration-site.ts'
 import { ansibleSite, stockSite } from './readme-sites.ts'
 
 const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
-const readme = read('README.md')
+const readme = read('README.md').split('## Move from Prometheus')[1]
 const trial = `promhive ${/ -- (try .*)/.exec(readme)![1]}`
 const [migrate, invite, join] = readme.match(/sudo promhive .*/g)!
 const wayBack = read('docs/hive-settings.md').split('## Back to one server')[1]
