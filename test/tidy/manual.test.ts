@@ -107,6 +107,7 @@ it.each([
 })
 
 it.each([
+  { query: 'maintenance window', target: 'on-call#a-weekly-maintenance-window' },
   { query: 'keep some metrics longer', target: 'retention' },
   { query: 'disk full', target: 'storage#a-full-disk' },
   { query: 'what changed', target: 'what-changed' },
