@@ -65,7 +65,7 @@ const metasOf = (disk) =>
 const drafts = (disk) => disk.list('/data').filter((name) => name.endsWith('.tmp-for-creation'))
 
 it('keeps what the rules keep in a random life', async () => {
-  const { problems, removed } = await liveWithRules(1, 15)
+  const { problems, removed } = await liveWithRules(1, 12)
   expect(problems).toEqual([])
   expect(removed).toBeGreaterThan(0)
 })

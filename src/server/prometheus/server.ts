@@ -16,6 +16,7 @@ import { listenerMetrics } from '../connection-metrics.ts'
 import { limitThreadCaches } from '../../core/base/memory/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../web/api/prometheus/prometheus-api.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
+import { RetentionNotices } from '../storage/retention-notices.ts'
 import { showStorageProblems } from '../storage/storage-notices.ts'
 import { notices } from '../../web/api/prometheus/notifications.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
@@ -102,6 +103,8 @@ export class Server {
   /** The API of incidents, for the port of the embedded Alertmanager. */
   #incidentRoutes: readonly Route[] = []
   #api: PrometheusApi | null = null
+  /** Null without --storage.retention.file. */
+  #retentionNotices: RetentionNotices | null = null
   #deleted: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
   #setupWarnings: SetupWarnings | null = null
@@ -158,6 +161,14 @@ export class Server {
 
     const backend = (this.#deps.trial?.backend ?? apiBackend)(this.#backendDependencies())
     this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
+    if (this.#settings.retentionFile !== '')
+      this.#retentionNotices = new RetentionNotices({
+        clock: this.#shared.clock,
+        logger,
+        notifications: this.#shared.notifications,
+        status: () => opened(this.#opened).storage.retentionRules.status(),
+        usage: (signal) => backend.storage.usage(signal),
+      })
     this.#api = await startApi(apiOptions(this.#settings, this.#shared.random), backend, {
       clock: this.#shared.clock,
       logger: logger.child({ component: 'web' }),
@@ -221,6 +232,7 @@ export class Server {
     this.#startChecks()
     this.#logReady(storage)
     this.#startHousekeeping(this.#opened)
+    this.#retentionNotices?.update()
   }
 
   /** Starts the periodic checks of saved documents, of an unfinished migration and of access control. */
@@ -286,6 +298,7 @@ export class Server {
   async #maintain(storage: Storage): Promise<void> {
     const { notifications } = this.#shared
     await storage.maintain().finally(() => showStorageProblems(storage.problems(), notifications))
+    this.#retentionNotices?.update()
     if (storage.diskWait === null) notifications.remove(notices.diskWait)
     else notifications.add(notices.diskWait, [storage.diskWait], manualTopics.diskReserve)
   }
@@ -384,6 +397,7 @@ export class Server {
       await storage.workers.resizeExemplars(Math.max(0, exemplarsMax))
     }
     await storage.configure(storageSettings(this.#settings, files))
+    this.#retentionNotices?.reloaded()
   }
 
   async #followMonitors(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
