@@ -14,6 +14,7 @@ export class WindowSharing {
   #times = new Float64Array(0)
   /** Null if the current windows must not be used again. */
   #length: number | null = null
+  #isFirstSeries = true
 
   constructor(steps: number, budget: Budget) {
     this.#lengthMax = steps < stepsMin ? -1 : steps * samplesPerStepMax
@@ -30,7 +31,11 @@ export class WindowSharing {
 
   /** Notes that the windows have been found for these times. */
   remember(times: Float64Array, length: number): void {
-    if (length > this.#lengthMax) return this.forget()
+    // Most panels of a machine's dashboard select a single series, for which the copy would be wasted
+    const isFirstSeries = this.#isFirstSeries
+    this.#isFirstSeries = false
+    if (isFirstSeries || length > this.#lengthMax) return this.forget()
+
     if (length > this.#times.length) {
       this.#budget.reserve((2 * length - this.#times.length) * Float64Array.BYTES_PER_ELEMENT)
       this.#times = new Float64Array(2 * length)
