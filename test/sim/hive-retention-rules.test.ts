@@ -128,6 +128,21 @@ it('does not make a new node wait for the delay again', async () => {
   expect([hasOldest(hive, 'b'), statusOf(hive, 'b').waiting]).toEqual([false, null])
 })
 
+it('waits again for rules that only a dead node still has in force', async () => {
+  const rules = { ...short, delayMs: 40_000 }
+  const hive = await hiveOf('ab', rules)
+  await hive.wait(40)
+  await maintain(hive)
+  expect(statusOf(hive, 'a').waiting).toBeNull()
+
+  hive.world.crash('b')
+  await reload(hive, 'a', undefined)
+  await hive.wait(30)
+  await reload(hive, 'a', rules)
+  await maintain(hive)
+  expect(statusOf(hive, 'a').waiting).not.toBeNull()
+})
+
 async function live(seed: number) {
   const rng = seededRng(seed)
   const pick = (list) => list[rng.below(list.length)]

@@ -40,9 +40,11 @@ export class TableRuleAgreement implements RuleAgreement {
   }
 
   isInForce(): boolean {
-    return currentNodes(this.#membership.table).some(
-      ({ retentionRules: stated }) => stated !== undefined && stated.digest === this.#own?.digest && stated.isInForce,
-    )
+    const membership = this.#membership
+    // The entry of a dead node may be months old, and the others may have had other rules since
+    return currentNodes(membership.table)
+      .filter(({ number }) => number !== membership.number && membership.isAlive(number))
+      .some(({ retentionRules: stated }) => stated?.isInForce === true && stated.digest === this.#own?.digest)
   }
 
   refresh(): Promise<void> {

@@ -17,7 +17,7 @@ export interface RuleAgreement {
   publish(rules: RetentionRules, state: Readonly<{ isInForce: boolean }>): void
   /** Why the published rules must not act; null if all members have them. */
   obstacle(): string | null
-  /** Whether their delay has passed on some member. */
+  /** Whether their delay has passed on another live member. */
   isInForce(): boolean
   /** Throws UNAVAILABLE. */
   refresh(): Promise<void>
