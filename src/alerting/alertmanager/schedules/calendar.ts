@@ -2,7 +2,8 @@
 // the cron library and the runtime's tables of time zones take memory.
 //
 // When summer time begins, a start in the missing hour moves to the end of that hour. When it ends, a start in the
-// repeated hour counts only the first time. Vixie cron runs jobs in the same way, so a window stays with its job.
+// repeated hour counts only the first time. Expressions with `*` or a step in the minute or hour follow the clock
+// instead. Vixie cron runs jobs in the same way, so a window stays with its job.
 import { Cron } from 'croner'
 import type { Timing } from '../../../../protocols/alertmanager/schedule.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
@@ -83,9 +84,13 @@ function parseCron(expression: string, timezone: string): Cron {
   const fields = 'use minute, hour, day, month and weekday, such as "0 2 * * SUN"'
   // The library would take an expression with a colon for a single date
   if (!/^(@\w+|[^\s:]+(\s+[^\s:]+){4})$/.test(expression)) refuse(`cannot read ${quote(expression)}: ${fields}`)
+  // As in Vixie cron, both the day and the weekday must match if one of them starts with `*`, such as `*/2`
+  const [, , day = '', , weekday = ''] = expression.split(/\s+/)
+  const domAndDow = day.startsWith('*') || weekday.startsWith('*')
+  // An offset needs no tables of time zones
+  const zone = timezone === 'UTC' ? { utcOffset: 0 } : { timezone }
   try {
-    // An offset needs no tables of time zones
-    return new Cron(expression, { ...cronOptions, ...(timezone === 'UTC' ? { utcOffset: 0 } : { timezone }) })
+    return new Cron(expression, { ...cronOptions, ...zone, domAndDow })
   } catch (thrown) {
     return refuse(`cannot read ${quote(expression)}: ${messageOf(thrown).replace(/^CronPattern: /, '')}`)
   }
