@@ -335,18 +335,21 @@ export class SilenceStore implements Silences, GossipedState {
    */
   #stamped(mesh: MeshSilence, nowMs = this.#options.clock.nowMs()): MeshSilence {
     const nowNs = msToNs(nowMs)
-    const lastNs = this.#versions.get(mesh.silence.id)?.mesh.updatedAtNs ?? 0n
+    const known = this.version(mesh.silence.id)
+    const lastNs = known?.updatedAtNs ?? 0n
     const updatedAtNs = lastNs < nowNs ? nowNs : lastNs + 1n
     const times = {
       startsAtMs: nsToMs(mesh.startsAtNs),
       endsAtMs: nsToMs(mesh.endsAtNs),
       updatedAtMs: nsToMs(updatedAtNs),
     }
+    // An occurrence keeps the retention that its schedule has chosen, on which the limits of schedules rely
+    const isOccurrence = known !== null && parseOccurrenceId(mesh.silence.id) !== null
     return {
       ...mesh,
       silence: { ...mesh.silence, ...times },
       updatedAtNs,
-      expiresAtNs: mesh.endsAtNs + msToNs(this.#options.retentionMs),
+      expiresAtNs: isOccurrence ? known.expiresAtNs : mesh.endsAtNs + msToNs(this.#options.retentionMs),
     }
   }
 
@@ -525,8 +528,13 @@ export class SilenceStore implements Silences, GossipedState {
     return total > bytesMax ? { total, bytesMax } : null
   }
 
+  /** Omits expired occurrences. Schedules add them without a check, so they could leave no room for an emergency. */
   #countSilencesOf(tenants: string): number {
-    return this.#heldVersions().filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants).length
+    const nowMs = this.#options.clock.nowMs()
+    const counts = (silence: Silence): boolean =>
+      parseOccurrenceId(silence.id) === null || silenceState(silence, nowMs) !== 'expired'
+    const silences = this.#heldVersions().map(({ mesh }) => mesh.silence)
+    return silences.filter((silence) => this.#tenantsOf(silence) === tenants && counts(silence)).length
   }
 
   /** The versions that count against limits. Without those being written, concurrent requests would all fit. */

@@ -63,7 +63,7 @@ export type SchedulerOptions = Pick<
 /** The next windows of a schedule. They are valid from `madeMs` until one of them starts or ends, at `dueMs`. */
 type Plan = Readonly<{ windows: readonly Window[]; madeMs: number; dueMs: number }>
 
-const shownWindows = 3
+const plannedWindows = 3
 /** An update takes some milliseconds, and many schedules have the same times. */
 const schedulesPerSlice = 20
 /** Go's nanoseconds since the epoch overflow in 2262. */
@@ -117,7 +117,7 @@ export class Scheduler implements Schedules {
     const calendar = await this.#calendarOf(timing)
     const nowMs = this.#options.clock.nowMs()
     calendar.check(nowMs)
-    return calendar.windows(nowMs).take(shownWindows).toArray()
+    return calendar.windows(nowMs).take(plannedWindows).toArray()
   }
 
   add(draft: ScheduleDraft): Promise<PlannedSchedule> {
@@ -247,7 +247,7 @@ export class Scheduler implements Schedules {
 
     const calendar = await this.#calendarOf(record.schedule)
     const nowMs = this.#options.clock.nowMs()
-    const windows = calendar.windows(nowMs).take(shownWindows).toArray()
+    const windows = calendar.windows(nowMs).take(plannedWindows).toArray()
     const windowAt = (startMs: number): Window | null =>
       windows.find((window) => window.startMs === startMs) ?? calendar.windowAt(startMs)
     await Promise.all([
@@ -270,10 +270,13 @@ export class Scheduler implements Schedules {
     await this.#store.put(next)
   }
 
-  /** Creates all occurrences up to the first one that is pending. */
+  /**
+   * Creates all occurrences up to the first one that is pending. It looks only a few windows ahead, or a client that
+   * expires every silence would get new ones for ever, beyond all limits.
+   */
   async #createOccurrences(schedule: Schedule, calendar: Calendar, nowMs: number): Promise<void> {
     const writes: Promise<void>[] = []
-    for (const window of calendar.windows(Math.max(nowMs, schedule.createdAtMs))) {
+    for (const window of calendar.windows(Math.max(nowMs, schedule.createdAtMs)).take(plannedWindows)) {
       const occurrence = occurrenceOf(schedule, window)
       const known = this.#store.version(occurrence.id)
       const isSkipped = known !== null && silenceState(known.silence, nowMs) === 'expired'

@@ -2,6 +2,7 @@
 import { beforeEach, expect, it } from 'vitest'
 import { readRecord, recordOf } from '../../../../../protocols/alertmanager/schedule.ts'
 import { encodeSilence } from '../../../../../protocols/alertmanager/silence.ts'
+import { occurrenceId } from '../../../../../protocols/http/schedules.ts'
 import { meshOf } from '../../../../../src/alerting/alertmanager/schedules/occurrences.ts'
 import { checkRoom } from '../../../../../src/alerting/alertmanager/schedules/schedule-limits.ts'
 import { equals } from '../../../../../src/core/model/matcher.ts'
@@ -144,6 +145,37 @@ it('keeps few of the silences of a frequent schedule', async () => {
   await peer.schedules.add(scheduleDraft({ cron: '* * * * *', durationMs: 30_000 }))
   await clock.advance(hourMs)
   expect(peer.silences.count()).toEqual({ active: 1, pending: 1, expired: 10 })
+})
+
+it('stops creating silences for a client that expires them all, and mutes again after those windows', async () => {
+  await peer.schedules.add(scheduleDraft())
+  for (let round = 0; round < 20; round++) {
+    await Promise.all(Array.from(peer.silences.all(), ({ id }) => peer.silences.expire(id)))
+    await clock.settle()
+  }
+  expect(peer.silences.count()).toEqual({ active: 0, pending: 0, expired: 3 })
+  const seen = []
+  for (const weeks of [0, 1, 2, 3]) seen.push(await reach(sundayMs + weeks * weekMs).then(() => peer.mutes()))
+  expect(seen).toEqual([false, false, false, true])
+})
+
+it('keeps few of the silences of a frequent schedule if a client expires each', async () => {
+  await peer.schedules.add(scheduleDraft({ cron: '* * * * *', durationMs: 30_000 }))
+  for (let minute = 0; minute < 40; minute++) {
+    await peer.silences.expire(occurrenceId((await peer.schedules.list())[0].id, clock.nowMs()))
+    await clock.advance(60_000)
+  }
+  expect(peer.silences.count()).toEqual({ active: 1, pending: 1, expired: 10 })
+})
+
+it('leaves room for an ordinary silence, which past windows would take', async () => {
+  const limited = await openSchedulingPeer(clock, { silencesMax: 10 })
+  await limited.schedules.add(scheduleDraft({ cron: '@hourly', durationMs: 60_000 }))
+  await clock.advance(12 * hourMs)
+  const [occurrence] = limited.silences.all()
+  const draft = { ...occurrence, id: '', startsAtMs: null, endsAtMs: clock.nowMs() + hourMs }
+  for (let added = 0; added < 8; added++) await limited.silences.set(draft)
+  await expect(limited.silences.set(draft)).rejects.toThrow('exceeded maximum number of silences: 10')
 })
 
 it('reads the record as it was first stored, and ignores one that it cannot read', async () => {
