@@ -34,6 +34,8 @@ export type Profiles = {
 /** Without a staleness marker, a series has ended if it lacks this many samples, and at least those of this time. */
 const missedSamplesMin = 3
 const missedMsMin = 60_000
+/** The squares of larger values would overflow. Some exporters report the largest float for "no limit". */
+const magnitudeMax = 1e100
 
 /** @param samplesRead its only entry is increased by the samples that are read. */
 export function* profileSteps(
@@ -179,10 +181,11 @@ function presenceOf({ times, bits, length }: SampleColumns, comparison: Comparis
   return isStaleAt(bits, length - 1) || endMs - lastMs > silenceMs ? 'ended' : 'continued'
 }
 
-/** Removes staleness markers, NaN and infinities. */
+/** Removes staleness markers, NaN, infinities and values that stand for them. */
 function keepFinite(samples: SampleColumns): void {
   let length = 0
-  for (let i = 0; i < samples.length; i++) if (Number.isFinite(samples.values[i])) moveSample(samples, i, length++)
+  for (let i = 0; i < samples.length; i++)
+    if (Math.abs(samples.values[i]!) < magnitudeMax) moveSample(samples, i, length++)
   samples.length = length
 }
 

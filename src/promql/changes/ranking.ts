@@ -36,7 +36,7 @@ type ProfilesByMeasure = Record<Measure, Map<string, Profile>>
 /** The objects of a profile and of its change, and the work of making them. */
 const bytesPerProfile = 400
 const workPerProfile = 512
-const quantileLabel = new Set(['quantile'])
+const partLabels = new Set(['quantile', 'le'])
 
 /** Returns the changes that stand out, the highest score first. */
 export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, budget: Budget): Steps<Change[]> {
@@ -53,10 +53,13 @@ export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, 
     if (sums !== undefined) yield* add(histogramChange(sums, counts, comparison, budget))
   }
 
-  const isHistogram = (key: string): boolean => sum.has(key) && count.has(key)
+  const isCoveredByFamily = (labels: Labels): boolean => {
+    const key = labelsKey(familyOf(labels))
+    return count.has(key) && (sum.has(key) || metricName(labels).endsWith('_bucket'))
+  }
   for (const [quantity, profiles] of [['value', value] as const, ['rate', rate] as const]) {
     for (const profile of profiles.values())
-      if (!isHistogram(labelsKey(familyOf(profile.labels)))) yield* add(changeOf(profile, quantity, comparison))
+      if (!isCoveredByFamily(profile.labels)) yield* add(changeOf(profile, quantity, comparison))
   }
 
   return changes.sort((a, b) => b.score - a.score || compareLabels(a.labels, b.labels))
@@ -84,8 +87,8 @@ function* indexSteps(all: readonly Profiles[], { steps }: Comparison, budget: Bu
 
 /** The labels of the histogram or summary to which a series would belong. */
 function familyOf(labels: Labels): Labels {
-  const name = metricName(labels).replace(/_(sum|count)$/, '')
-  return withLabel(withoutLabels(labels, quantileLabel), metricNameLabel, name)
+  const name = metricName(labels).replace(/_(sum|count|bucket)$/, '')
+  return withLabel(withoutLabels(labels, partLabels), metricNameLabel, name)
 }
 
 /** The change of the mean or that of the rate of observations, whichever is larger. */

@@ -6,19 +6,27 @@ import type { SampleColumns } from '../../core/model/samples.ts'
 
 /** Without a counter's name, a series must have risen this often in the baseline to be taken for a counter. */
 const risesMin = 3
+/** And it may fall only once, to less than this share, as the counters of a machine do when it reboots. */
+const shareAfterResetMax = 0.01
 /** September 2001, in seconds. */
 const timestampMin = 1e9
 
+const hasCounterName = (name: string): boolean => name.endsWith('_total') || name.endsWith('_bucket')
+
 /** @param baselineLength the number of samples in the baseline. */
 export function isCounter(name: string, samples: SampleColumns, baselineLength: number): boolean {
-  if (name.endsWith('_total')) return mayBeCounter(samples)
+  if (hasCounterName(name)) return mayBeCounter(samples)
   // Memory and files often only grow
   if (name.endsWith('_bytes')) return false
 
   const { values, length } = samples
   let rises = 0
+  let resets = 0
   for (let i = 1; i < length; i++) {
-    if (values[i]! < values[i - 1]!) return false
+    if (values[i]! < values[i - 1]!) {
+      const isReset = values[i]! >= 0 && values[i]! < values[i - 1]! * shareAfterResetMax
+      if (!isReset || ++resets > 1) return false
+    }
     if (i < baselineLength && values[i]! > values[i - 1]!) rises++
   }
   return rises >= risesMin
@@ -38,7 +46,7 @@ export function isClock(name: string, samples: SampleColumns, baselineLength: nu
   if (name.includes('uptime')) return true
 
   // An idle CPU also counts one second per second. And a lag that begins or ceases to do so has changed
-  if (name.endsWith('_total') || length < 2) return false
+  if (hasCounterName(name) || length < 2) return false
   return followsTime(samples, 0, baselineLength) && followsTime(samples, baselineLength, length)
 }
 

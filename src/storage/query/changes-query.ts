@@ -6,7 +6,8 @@ import type { Steps } from '../../core/base/steps.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import type { JsonBytes } from '../../core/model/json-bytes.ts'
 import { labelsToObject, metricNameLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
-import { equals, type Matcher } from '../../core/model/matcher.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
 import { comparisonOf, endOfStep, type Comparison } from '../../promql/changes/comparison.ts'
 import { commonLabels, groupsOf } from '../../promql/changes/grouping.ts'
 import { asSeriesSet } from '../../promql/changes/older-results.ts'
@@ -18,10 +19,10 @@ import { printMatcher } from '../../promql/print.ts'
 import type { RankingRequest, QueryRequest } from '../shards/shared/query-protocol.ts'
 
 const everySeries: readonly Matcher[] = [{ name: metricNameLabel, kind: '=~', value: '.+' }]
-/** Leaves out the series of alerts, and the buckets of histograms, for which their sum and count stand. */
+/** Leaves out the series of alerts. Of a histogram's buckets, it keeps the last, which stands for a missing count. */
 const comparedSeries: readonly Matcher[] = [
   { name: metricNameLabel, kind: '!~', value: 'ALERTS|ALERTS_FOR_STATE' },
-  equals('le', ''),
+  matcherOfValues('le', ['', '+Inf']),
 ]
 /** The memory of an entry of the response, as objects and as text: for each of its values, and for each label text. */
 const bytesPerValue = 64

@@ -47,6 +47,7 @@ function sentencesOf(lines: string[], options = {}) {
 }
 
 const alternating = (low: number, high: number, pairs: number) => `${low} ${high} `.repeat(pairs)
+const busier = '0+60x29 2340+600x9'
 const slower = ['wait_sum 0+6x29 234+60x9', 'wait_count 0+60x39']
 
 // prettier-ignore
@@ -60,12 +61,15 @@ const rows: [title: string, lines: string[], sentences: string[]][] = [
   ['a gauge that goes on varying', [`noise ${alternating(1, 99, 20)}`], []],
   ['a gauge that begins to vary', [`noise 50x29 ${alternating(1, 99, 5)}`], ['noise fell from 50 to as little as 1']],
   ['values that are not finite', ['ratio 1x14 NaN Inf 1x12 9x4 NaN 9x3'], ['ratio rose from 1 to 9']],
+  ['the largest float', ['limit 5x29 1.7e308x9'], []],
 
   ['a steady counter', ['sent_total 0+60x39'], []],
   ['a counter that is reset', ['sent_total 6000+60x33 60+60x5'], []],
   ['a counter that speeds up', ['sent_total 0+60x29 2340+600x9'], ['sent_total the rate rose from 1 to 10']],
   ['a counter that stops', ['sent_total 0+60x29 1740x9'], ['sent_total the rate fell from 1 to 0']],
   ['a counter without its suffix', ['pgfault 1000000+120x29 1004680+1200x9'], ['pgfault the rate rose from 2 to 20']],
+  ['such a counter at a reboot', ['pgfault 1000000+120x33 120+120x5'], []],
+  ['a gauge that rose and then falls', ['threads 100+2x29 20x9'], ['threads fell from 130 to 20']],
   ['a gauge named like a counter', [`handles_total ${alternating(10, 9, 15)} 90x9`], ['handles_total rose from 9.5 to 90']],
   ['a size that only grows', ['heap_bytes 100+1x29 500x9'], ['heap_bytes rose from 110 to 500']],
   ['a gauge named like a count', ['thread_count 50x29 200x9'], ['thread_count rose from 50 to 200']],
@@ -73,6 +77,10 @@ const rows: [title: string, lines: string[], sentences: string[]][] = [
   ['a classic histogram', [...slower, 'wait_bucket{le="1"} 0+60x29 1740x9'], ['wait the mean rose from 0.1 to 1']],
   ['a summary', [...slower, 'wait{quantile="0.9"} 0.2x29 3x9'], ['wait the mean rose from 0.1 to 1']],
   ['more observations', ['wait_sum 0+6x29 234+60x9', 'wait_count 0+60x29 2340+600x9'], ['wait observations rose from 1 to 10']],
+  ['a histogram with all parts', ['wait_sum 0+6x29 234+60x9', `wait_count ${busier}`, `wait_bucket{le="+Inf"} ${busier}`], ['wait observations rose from 1 to 10']],
+  ['one without a sum', [`wait_count ${busier}`, `wait_bucket{le="+Inf"} ${busier}`], ['wait_count the rate rose from 1 to 10']],
+  ['one with only buckets', [`wait_bucket{le="1"} ${busier}`, `wait_bucket{le="+Inf"} ${busier}`], ['wait_bucket the rate rose from 1 to 10']],
+  ['a native histogram that is reset', ['wait {{sum:600 count:6000}}+{{sum:6 count:60}}x33 {{sum:6 count:60}}+{{sum:6 count:60}}x5'], []],
   ['a steady histogram', ['wait_sum 0+6x39', 'wait_count 0+60x39'], []],
   ['a native histogram', ['wait {{sum:0 count:0}}+{{sum:6 count:60}}x29 {{sum:234 count:1800}}+{{sum:60 count:60}}x9'], ['wait the mean rose from 0.1 to 1']],
 
