@@ -157,8 +157,7 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     if (problems.length >= syntaxProblemsMax || line === problems.at(-1)?.line) continue
     const lineStart = text.lastIndexOf('\n', at - 1) + 1
     const hint = hintFor(text.slice(lineStart).split('\n', 1)[0]!.replace(/\r$/, ''))
-    const message = error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message
-    report(at, `yaml: ${message}${hint}`, error === firstError ? explainSyntax(error, at) : {})
+    report(at, `yaml: ${syntaxMessage(error)}${hint}`, error === firstError ? explainSyntax(error, at) : {})
   }
   if (problems.length > 0) return empty(document.count)
 
@@ -166,6 +165,12 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
   return root === null || problems.length > 0
     ? empty(document.count)
     : { root, documents: document.count, problems, place, explanation, itemDigests: remaining.digests }
+}
+
+/** Without the text that the parser quotes, which may be a password that begins with a character such as `|`. */
+function syntaxMessage({ message }: YAMLError): string {
+  if (message.startsWith('Maximum call stack')) return 'exceeded max depth'
+  return message.replace(/(extra characters|Not a YAML token|token in YAML \w+|Could not resolve tag): .*/s, '$1')
 }
 
 const indentationHint =

@@ -67,6 +67,15 @@ it.each([
   expect(maskedLine(line)).not.toMatch(/s3cret/i)
 })
 
+it.each(['|s3cret', '>s3cret', '| s3cret', ']s3cret', '!a!s3cret', '"a"s3cret', "'a' 's3cret'"])(
+  'does not show the unquoted password %s',
+  (password) => {
+    const problems = parsers.prometheus(`${job}    basic_auth:\n      password: ${password}\n`)
+    expect(problems).not.toEqual([])
+    expect(problems.map(explainProblem).join()).not.toContain('s3cret')
+  },
+)
+
 it('shows explanations on pages, and counts only the problems', () => {
   const problems = parsers.prometheus(withTargets(JSON.stringify(Array(22).fill('http://a'))))
   const lines = reloadProblems(new Error(['22 problems', ...problems.map(explainProblem)].join('\n')))
