@@ -1,8 +1,9 @@
 // The addresses on which a new server listens, and at which it is reached.
-import { hostname } from 'node:os'
+import { hostname, networkInterfaces } from 'node:os'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isFree } from '../../core/ports/node/net/free-port.ts'
 import { wellKnownPorts } from './exporters.ts'
+import { isLoopback } from './loopback.ts'
 
 /** A loopback address with the usual port, or with a later one if another program, such as a Prometheus, has that. */
 export async function freeAddress(usualPort: number, taken: readonly string[]): Promise<string> {
@@ -18,6 +19,15 @@ const allInterfaces = /^(0\.0\.0\.0|\[::\]|):/
 
 /** Where programs on this machine reach a listener. */
 export const reachable = (address: string): string => address.replace(allInterfaces, '127.0.0.1:')
+
+/** Whether a host with a port is loopback, this machine's name, or one of its addresses. */
+export function isOfThisMachine(address: string): boolean {
+  const host = URL.parse(`http://${address}`)?.hostname ?? ''
+  if (isLoopback(`${host}:`) || host === hostname().toLowerCase()) return true
+  return Object.values(networkInterfaces()).some((all) =>
+    all?.some((own) => [own.address, `[${own.address}]`].includes(host)),
+  )
+}
 
 /** Where people reach a listener. One on loopback has the same URL through a forwarded port. */
 export const urlOf = (address: string): string => `http://${address.replace(allInterfaces, `${hostname()}:`)}`

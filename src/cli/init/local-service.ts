@@ -1,12 +1,11 @@
 // Finds the server that `promhive init` has set up in the current directory, or as the service of this machine, so that
 // tools need neither its URL nor its password. Both follow from its current flags. Those of the service are in a
 // systemd environment file (`flagsFile`) as ARGS="--flag=value …". This module also reads and writes that syntax.
-import { statSync } from 'node:fs'
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
-import { reachable } from './addresses.ts'
+import { isOfThisMachine, reachable } from './addresses.ts'
 import { decodeEnvironmentFile, type EnvironmentFile } from './environment-file.ts'
 import { flagsFile, serviceDirectory } from './setup.ts'
-import { flagsIn, startFile } from './start-file.ts'
+import { flagsIn, isOfOtherUser, startFile } from './start-file.ts'
 
 type Files = Pick<ConfigFiles, 'readFile'>
 /** The prefix of a listener's flags. */
@@ -59,15 +58,10 @@ const inVariable = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
 export const argumentsText = (words: readonly string[]): string =>
   `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"`
 
-/**
- * The flags of `promhive start`. Null unless this user has run `promhive init` in the current directory: with a file of
- * their own, another user could lead a tool and its login to any server.
- */
+/** The flags of `promhive start` in the current directory. Null if there are none, or they are another user's. */
 export function directoryArguments(files: Files): string[] | null {
   const text = readText(startFile, files, [])
-  if (text === null) return null
-  const owner = statSync(startFile, { throwIfNoEntry: false })?.uid
-  return owner === (process.getuid?.() ?? owner) ? flagsIn(text) : null
+  return text === null || isOfOtherUser(startFile) ? null : flagsIn(text)
 }
 
 function serviceOf(files: Files): LocalServer | null {
@@ -102,6 +96,9 @@ function listenerOf(server: LocalServer, part: Part, files: Files): Listener | n
   const webConfig = webFile === undefined ? '' : (readText(webFile, files, []) ?? '')
   const scheme = /^tls_server_config/m.test(webConfig) ? 'https' : 'http'
   const address = reachable(flag('web.listen-address') ?? (part === '' ? ':9090' : ':9093'))
+  // The directory may be a copy from elsewhere, which must not lead a tool and its login to another machine
+  if (server.directory !== serviceDirectory && !isOfThisMachine(address)) return null
+
   const prefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
 
   const clientFile = `${server.directory}/client.yml`

@@ -1,8 +1,15 @@
 // The file in which `promhive init` leaves the flags for `promhive start` and for the tools. Each line is one flag as
 // it is, so that no value needs quotes.
+import { statSync } from 'node:fs'
 
 /** Not the name of the service's file, so that root cannot start a second server on the service's data by accident. */
 export const startFile = 'promhive.flags'
+
+/** Whether another user than this one or root owns the file. Its flags could open a server, or misdirect a tool. */
+export function isOfOtherUser(path: string, uid = process.getuid?.()): boolean {
+  const owner = statSync(path, { throwIfNoEntry: false })?.uid ?? 0
+  return uid !== undefined && owner !== uid && owner !== 0
+}
 
 export function startFileText(flags: readonly string[]): string {
   return `# The flags of "promhive start", one on each line, without quotes. They apply at the next start.

@@ -4,9 +4,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { isLoopback } from '../init/loopback.ts'
-import { flagName, flagsIn, startFile, withOverrides } from '../init/start-file.ts'
+import { flagName, flagsIn, isOfOtherUser, startFile, withOverrides } from '../init/start-file.ts'
 
 /** The flags that let a visitor change something. */
 const writingFlags = [
@@ -32,6 +33,11 @@ export function startOf(given: readonly string[], directory: string): Start {
   if (text === null) {
     const advice = 'run `promhive init` in an empty directory, or start the server with `promhive serve`'
     return { kind: 'problem', text: `cannot find ${startFile} in ${directory}: ${advice}` }
+  }
+
+  if (isOfOtherUser(join(directory, startFile))) {
+    const advice = 'start the server as that user, or check the file and make it yours with chown'
+    return { kind: 'problem', text: `${startFile} in ${directory} belongs to another user: ${advice}` }
   }
 
   const argv = withOverrides(flagsIn(text), given)
@@ -62,5 +68,7 @@ function isPrivate(flags: ServeFlags): boolean {
 
 function needsLogin(flags: ServeFlags): boolean {
   const webConfig = flags['web.config.file'] === '' ? null : readIfPresent(flags['web.config.file'])
-  return flags['web.access.file'] !== '' || /^basic_auth_users:/m.test(webConfig ?? '')
+  const { root } = parseYaml(webConfig ?? '', flags['web.config.file'])
+  const users = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'basic_auth_users')?.value : undefined
+  return flags['web.access.file'] !== '' || (users?.kind === 'map' && users.pairs.length > 0)
 }

@@ -1,7 +1,8 @@
 // Which flags `promhive start` passes to the server, and when it refuses to.
-import { writeFileSync } from 'node:fs'
+import { chownSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { defaultUrl } from '../../../src/cli/init/local-service.ts'
 import { serveFlags } from '../../../src/cli/init/setup.ts'
 import { startFile, startFileText } from '../../../src/cli/init/start-file.ts'
 import { startOf } from '../../../src/cli/serve/start.ts'
@@ -39,10 +40,31 @@ it.each([
 
 it('listens on all addresses only if the web configuration has users', () => {
   const { path } = initialized('secret')
-  writeFileSync(join(path, 'web.yml'), 'tls_server_config: {}')
-  expect(startOf(['--web.listen-address=:9090'], path).kind).toBe('problem')
+  for (const text of ['tls_server_config: {}', 'basic_auth_users: {}', 'basic_auth_users:\n  # admin: hash']) {
+    writeFileSync(join(path, 'web.yml'), text)
+    expect(startOf(['--web.listen-address=:9090'], path).kind, text).toBe('problem')
+  }
   writeFileSync(join(path, 'web.yml'), 'basic_auth_users:\n  admin: hash')
   expect(startOf(['--web.listen-address=:9090'], path).kind).toBe('serve')
+})
+
+it.skipIf(process.getuid?.() !== 0)("refuses another user's file", () => {
+  const { path } = initialized()
+  chownSync(join(path, startFile), 12_345, 12_345)
+  expect(startOf([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('belongs to another user') })
+})
+
+it.each([
+  [':9091', 'http://127.0.0.1:9091'],
+  ['[::1]:9091', 'http://[::1]:9091'],
+  ['other.example.org:9091', 'http://localhost:9090'],
+  ['127.0.0.1:1@other.example.org:9091', 'http://localhost:9090'],
+])('leads tools only to this machine, with the address %s', (address, url) => {
+  const readFile = (path: string) => {
+    if (path !== startFile) throw Object.assign(new Error('no such file'), { code: 'ENOENT' })
+    return Buffer.from(startFileText(['--config.file=prometheus.yml', `--web.listen-address=${address}`]))
+  }
+  expect(defaultUrl({ readFile })).toBe(url)
 })
 
 it('says what to do in another directory', () => {
