@@ -27,7 +27,7 @@ import {
 import type { DocumentStore } from '../../config/saved/store.ts'
 import type { AlertmanagerConfigs } from '../../config/operator/alertmanager-configs.ts'
 import { leadsToListener } from '../../alerting/notifier/own-url.ts'
-import { every } from '../../core/ports/clock.ts'
+import { every, type Timer } from '../../core/ports/clock.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
 import { nodeProfiler } from '../../core/ports/node/profiler.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
@@ -63,6 +63,8 @@ import { alertmanagerOutside, type AlertmanagerTrial } from './outside.ts'
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
 const autoReloadIntervalMsMin = 1_000
+/** Files must stay the same for this long. The first half of a file can be valid, with a receiver that sends nothing. */
+const unchangedMsMin = 500
 
 const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
 
@@ -308,12 +310,23 @@ export class AlertmanagerServer {
   #reloadOnChanges(initialFingerprint: string | null): () => void {
     const intervalMs = Math.max(autoReloadIntervalMsMin, this.#settings.flags['config.auto-reload-interval'])
     let previous = initialFingerprint
-    return every(this.#clock, intervalMs, () => {
+    let wait: Timer | undefined
+    const stop = every(this.#clock, intervalMs, () => {
       const current = this.#fingerprint()
-      // reload logs its error
-      if (current !== previous || this.#shownNotices.has(reloadFailed)) this.reload().catch(() => {})
-      previous = current
+      if (current === previous && !this.#shownNotices.has(reloadFailed)) return
+
+      wait?.cancel()
+      wait = this.#clock.after(unchangedMsMin, () => {
+        if (this.#fingerprint() !== current) return
+        previous = current
+        // reload logs its error
+        this.reload().catch(() => {})
+      })
     })
+    return () => {
+      stop()
+      wait?.cancel()
+    }
   }
 
   #fingerprint(): string | null {
