@@ -4,6 +4,7 @@
 // A rule keeps a resolved alert for 15 minutes, also over a restart, and reports it after each evaluation. So a check
 // that has failed, was undecided or found no room is repeated without a timer.
 import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
+import type { SeriesNeed } from '../../alerting/rules/selectors/needs.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { amend, hashOfLabels } from './facts.ts'
 import { findDataEnd, type DataEndSource, type ResolvedAlert } from './find-data-end.ts'
@@ -30,8 +31,10 @@ export class DataEndRecorder {
   }
 
   /** Checks the resolved alerts of a rule in the background. Their incidents must be in the store. */
-  evaluated({ alerts, need }: EvaluatedRule): void {
-    for (const latest of alerts) {
+  evaluated(rule: EvaluatedRule): void {
+    let parsed: SeriesNeed | undefined
+    const need = (): SeriesNeed => (parsed ??= rule.need())
+    for (const latest of rule.alerts) {
       const { labels, beganAtMs, seenAtMs, keepFiringSinceMs, resolvedAtMs } = latest.replaced ?? latest
       if (resolvedAtMs === null || this.#waiting.size >= waitingChecksMax) continue
 

@@ -33,6 +33,8 @@ type SeriesState = Readonly<{ kind: 'continued' | 'undecided' } | { kind: 'ended
 /** Limits the series that each storage worker returns for one read. */
 const seriesMax = 200
 const targetNames = ['job', 'instance']
+/** One series of each selector. Alerts that are checked with the same `need` share it. */
+const examples = new WeakMap<Selector, Labels>()
 
 /** The first evaluation whose result lacked the alert. With `keep_firing_for`, the resolution comes later. */
 const absentMsOf = (alert: ResolvedAlert): number => alert.keepFiringSinceMs ?? alert.resolvedAtMs
@@ -44,19 +46,18 @@ export async function findDataEnd(
   need: SeriesNeed,
   nowMs: number,
 ): Promise<Finding> {
-  // Rules add labels, so a series may lack any label of the alert
-  const ofAlert = Array.from(labelPairs(alert.labels), ([name, value]) => matcherOfValues(name, [value, '']))
+  const lastResultMs = Math.min(alert.seenAtMs, absentMsOf(alert) - source.lookbackMs)
 
   const dataEnds = new Map<SelectorNeed, RecordedDataEnd>()
   let isUndecided = false
   for (const part of selectorNeeds(need)) {
-    const selector = [...part.matchers, ...ofAlert]
+    const startMs = lastResultMs - part.reachMs - source.lookbackMs
+    const selector = await selectorOfAlert(source, part.matchers, alert, startMs)
     const state = await seriesState(source, selector, alert, nowMs)
     isUndecided ||= state.kind === 'undecided'
     if (state.kind !== 'ended') continue
 
-    const lastResultMs = Math.min(alert.seenAtMs, absentMsOf(alert) - source.lookbackMs)
-    const range = { startMs: lastResultMs - part.reachMs - source.lookbackMs, endMs: state.byMs }
+    const range = { startMs, endMs: state.byMs }
     const series = await source.series({ matchers: [selector], ...range, limit: seriesMax })
     const lost = await lostTargets(source, series, range)
     if (lost !== null) dataEnds.set(part, { ...lost, endMs: alert.resolvedAtMs })
@@ -65,6 +66,31 @@ export async function findDataEnd(
   const [dataEnd] = unmet(need, (part) => dataEnds.get(part) ?? null)
   if (dataEnd !== undefined) return { kind: 'dataEnded', dataEnd }
   return { kind: isUndecided ? 'undecided' : 'recovered' }
+}
+
+/**
+ * Narrows a selector to the series of an alert. Rules add labels, so these series may lack any label of the alert. But
+ * only a label that is required lets the index skip the other series, of which a metric may have a million. So this
+ * first tries to require the labels that one series of the metric has.
+ */
+async function selectorOfAlert(
+  source: DataEndSource,
+  selector: Selector,
+  alert: ResolvedAlert,
+  startMs: number,
+): Promise<Selector> {
+  const someOf = (one: Selector) => source.series({ matchers: [one], startMs, endMs: absentMsOf(alert), limit: 1 })
+  const requiring = (example: Labels): Selector => [
+    ...selector,
+    ...labelPairs(alert.labels).map(([name, value]) =>
+      matcherOfValues(name, labelValue(example, name) === '' ? [value, ''] : [value]),
+    ),
+  ]
+
+  const example = examples.get(selector) ?? (await someOf(selector))[0] ?? []
+  examples.set(selector, example)
+  const narrow = requiring(example)
+  return (await someOf(narrow)).length > 0 ? narrow : requiring([])
 }
 
 async function seriesState(

@@ -50,6 +50,7 @@ async function check(series, { expr = 'used > 5', labels = {}, resolvedMinute = 
 const dead = target('a', '999x', '111000')
 const healthy = target('b', '111111', '111111')
 const ofA = { labels: { instance: 'a' } }
+const ofTeam = { labels: { instance: 'a', team: 'x' } }
 const kept = { ...ofA, resolvedMinute: 5 }
 const ofSender = { ...ofA, expr: 'rate(used[2m]) > 0' }
 
@@ -67,6 +68,7 @@ it.each([
   ['a sender has died', target('a', '999', '111'), ofSender, 'a gone'],
   ['a pushed series has no target', [dead[0]], ofA, 'recovered'],
   ['a recorded series has only a job', [[{ __name__: 'used', job: 'node' }, '999x'], dead[1]], {}, 'a down'],
+  ["others have the rule's label", [...target('b', '1', '1', { team: 'y' }), ...dead], ofTeam, 'a down'],
   [
     'another sender has the same instance',
     [...target('a', '999x', '111000', { site: 'x' }), ...target('a', '111111', '111111', { site: 'y' })],
