@@ -63,7 +63,7 @@ import { alertmanagerOutside, type AlertmanagerTrial } from './outside.ts'
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
 const autoReloadIntervalMsMin = 1_000
-/** Files must stay the same for this long. The first half of a file can be valid, with a receiver that sends nothing. */
+/** How long files must stay the same. Half a file can be valid, with a receiver that sends nothing. */
 const unchangedMsMin = 500
 
 const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
