@@ -52,6 +52,7 @@ function List({ data }: { data: UnusedMetricsData }) {
   const [filter, setFilter] = useState('')
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set())
   const shown = useMemo(() => metrics.filter(({ name }) => matches(filter, name)), [metrics, filter])
+  const unusedMs = metrics.reduce((least, metric) => Math.min(least, metric.unusedMs), Infinity)
   const chosen = metrics.filter(({ name }) => selected.has(name))
   const toggle = (name: string): void =>
     setSelected(new Set(selected.has(name) ? [...selected].filter((other) => other !== name) : [...selected, name]))
@@ -59,9 +60,10 @@ function List({ data }: { data: UnusedMetricsData }) {
   return (
     <>
       <p>
-        In {daysText(observedMs)} of observation, no query, rule, dashboard, federation or remote read has used{' '}
-        <b>{metricsText(metrics)}</b> with about {bytesText(totalBytes(metrics))}. Reports that run less often, and
-        readers of other servers, may still need them. <a href={manualLink(manualTopics.unusedMetrics)}>Manual</a>
+        Reads have been observed for {daysText(observedMs)}. For at least {daysText(unusedMs)}, no query, rule,
+        dashboard, federation or remote read has used <b>{metricsText(metrics)}</b> with about{' '}
+        {bytesText(totalBytes(metrics))}. Reports that run less often, and readers of other servers, may still need
+        them. <a href={manualLink(manualTopics.unusedMetrics)}>Manual</a>
       </p>
       <div class={styles.tools}>
         <Filter value={filter} set={setFilter} what="unused metrics" />
