@@ -112,7 +112,7 @@ describe.each(shapes)('%s', (_, count) => {
         ),
       )
     expect([(await notice('admin')).details, (await notice('read')).details]).toEqual([
-      [expect.stringContaining('yml:1:1')],
+      [expect.stringContaining('yml:1:1'), expect.stringContaining('1 | globel'), expect.stringContaining('hint:')],
       undefined,
     ])
   })

@@ -240,8 +240,14 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
 
   it('tells what happened before an alert, or that this is unknown, and links to its machine', async () => {
     await open(alertPath)
+    // Further events are folded, and their number depends on when the targets have started
+    const unfoldedEvents = async () => {
+      const showAll = section('Shortly before').getByRole('button', { name: /^Show all/ })
+      if (await showAll.isVisible()) await showAll.click()
+      return section('Shortly before').innerText()
+    }
     for (const event of [/\(node\) went down/, /\(app\) went down/, /TargetDown .*job="app"/])
-      await eventually(() => section('Shortly before').innerText()).toMatch(event)
+      await eventually(unfoldedEvents).toMatch(event)
     await eventually(() => page.locator('a[href^="dashboard?"]').allInnerTexts()).toEqual(['Machine', 'Job node'])
     await page.getByRole('link', { name: 'Machine' }).click()
     await page.getByRole('button', { name: `Machine: ${site.machines[1]}`, exact: true }).waitFor()
@@ -316,7 +322,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   )('keeps all fields over a reload: %s %s %s', async (path, form, button) => {
     const fields = page
       .locator(`main ${form}`)
-      .locator(':is(input:not([type=file]), textarea, select, [contenteditable]):visible')
+      .locator(':is(input:not([type=file], [aria-hidden]), textarea, select, [contenteditable]):visible')
     const values = () => fields.evaluateAll((all) => all.map((one) => one.value ?? one.innerText))
     const show = async () => {
       if (button !== '') await click(button)
