@@ -47,7 +47,7 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
       `init --no-notifications --interval=3s --ports=${portOf(own)} --password-file=password --blackbox=${blackbox} ` +
         `--web.external-url=${url}/ --web.listen-address=${address} --alertmanager.web.listen-address=${await freeAddress()}`,
     )
-    const start = /promhive (serve[^]*?)\n\n/.exec(output)[1]
+    const start = /promhive (start)\n\n/.exec(output)[1]
     server = new Process('sh', ['-c', `cd "$0" && exec "$@" ${start}`, directory.path, node, program])
   })
   afterAll(async () => {
