@@ -159,8 +159,15 @@ describe.skipIf(!here)('our document has what Prometheus has', () => {
       const own = documents[version]
       const { 'get /targets/overview': overview, 'get /targets/discovery': discovery, ...shared } = asked(own)
       expect([overview, discovery]).not.toContain(undefined)
-      const status = shared['get /status/tsdb'].filter((name) => !['focusLabel', 'match[]', 'topN'].includes(name))
-      expect({ ...shared, 'get /status/tsdb': status }).toEqual(asked(theirs))
+      // Parameters of VictoriaMetrics that we accept too
+      const added = {
+        'get /status/tsdb': ['focusLabel', 'match[]', 'topN'],
+        'get /query_range': ['nocache'],
+        'post /query_range': ['nocache'],
+      }
+      for (const [operation, names] of Object.entries(added))
+        shared[operation] = shared[operation].filter((name) => !names.includes(name))
+      expect(shared).toEqual(asked(theirs))
       const names = Object.keys(theirs.components.schemas).filter(
         (name) => !/^(DeleteSeries|CleanTombstones)OutputBody$/.test(name),
       )

@@ -216,9 +216,15 @@ const rangeParameters: readonly Parameter[] = [
   timeParameter('end', 'The last possible step.', { required: true }),
   parameter('step', 'From one step to the next.', ref('Duration'), '15s', { required: true }),
   queryParameter('The expression: a scalar or an instant vector.'),
-  parameter('nocache', 'Evaluates all steps, instead of reusing those of an earlier query.', flag, true),
   ...optionParameters,
 ]
+
+const nocacheParameter = parameter(
+  'nocache',
+  'Evaluates all steps, instead of reusing those of an earlier query.',
+  flag,
+  true,
+)
 
 const estimateDescription = 'Nothing is evaluated. Needs --enable-feature=query-cost.'
 export const truncated = 'results truncated due to limit'
@@ -265,7 +271,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         id: 'query-range',
         summary: 'Values of an expression over a range of time',
         description: 'At most 11,000 steps.',
-        parameters: rangeParameters,
+        parameters: [...rangeParameters, nocacheParameter],
         response: json('QueryRangeOutputBody', ref('QueryData')),
       },
       serverOnly: true,
