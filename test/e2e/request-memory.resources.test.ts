@@ -46,7 +46,7 @@ describe('every route that takes a body refuses one that does not fit', () => {
     [/\/(write|push|receive|prometheus\/?)$/, 'remote write of samples'],
     [/otlp|opentelemetry/, 'OTLP of empty points'],
     [/\/read$/, 'remote read of matchers'],
-    [/\/api\/v2\/(alerts|silences)$|\/acknowledgement$/, 'empty objects as alerts'],
+    [/\/api\/v2\/(alerts|silences)$|\/(acknowledgement|schedules|skip)$/, 'empty objects as alerts'],
     [/\/api\/v1\/alerts$|(\/rules|saved_rules)\/:name$/, 'rule group of brackets'],
     [/\/dashboard\/(draft|source)$/, 'dashboard of empty panels'],
     [/^\/metrics\//, 'push of series'],
