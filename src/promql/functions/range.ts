@@ -183,7 +183,7 @@ export class RangeRunner {
     frame.params = call.params
     this.#samples = budget.stepColumn(times.steps)
     this.#read = budget.stepColumn(times.steps)
-    this.#sharing = new WindowSharing(times.steps, budget)
+    this.#sharing = new WindowSharing(times.steps)
     if (func === 'quantile_over_time') this.#hasInvalidParams = call.params[0]!.some((phi) => !(phi >= 0 && phi <= 1))
     else if (func === 'integral' && call.params.length > 0)
       this.#hasInvalidParams = call.params[0]!.some((rule) => !isIntegralRule(rule))

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { Budget, matrixSeries, plan, runQuery } from '../../../src/promql/engine.ts'
+import { WindowSharing } from '../../../src/promql/functions/window-sharing.ts'
 import { growthFactor } from '../../../src/promql/kernels/counter.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { parseSeriesDescription } from '../../../src/promql/promqltest/series-description.ts'
@@ -61,4 +62,13 @@ it('rate keeps a factor only where computing it again would give the same bits',
     }
     expect([...series[i].values]).toEqual(expected)
   }
+})
+
+it("does not take another query's times for those of its own windows", () => {
+  const [paused, other] = [new WindowSharing(10), new WindowSharing(10)]
+  const [own, others] = [Float64Array.of(1, 2, 3), Float64Array.of(4, 5, 6)]
+  paused.remember(own, 3)
+  expect([paused.fits(own, 3), paused.fits(others, 3)]).toEqual([true, false])
+  other.remember(others, 3)
+  expect([paused.fits(others, 3), other.fits(others, 3)]).toEqual([false, true])
 })
