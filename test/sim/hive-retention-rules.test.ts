@@ -202,7 +202,8 @@ async function live(seed: number) {
     async backfill() {
       const { name } = pick(members())
       hive.backfill(name)
-      await maintain(hive, [name])
+      // A node learns at its next maintenance that the rules are held. Until then, it hides what they have expired
+      await maintain(hive)
       await hive.settle()
     },
     compare: () => compare(hive).catch(() => {}),
