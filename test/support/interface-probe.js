@@ -2,8 +2,10 @@
 // it defines them. The programs have no such output of their own, so a call is inserted into the functions that receive
 // the tables.
 import { writeSync } from 'node:fs'
-import { registerHooks } from 'node:module'
-import { Command } from 'commander'
+import { createRequire, registerHooks } from 'node:module'
+
+// The program's own copy: a built release has its own packages, and would otherwise really run `init` or `migrate`
+const { Command } = createRequire(process.argv[1])('commander')
 
 const print = (lines) => writeSync(1, lines.map((line) => `interface: ${line}\n`).join(''))
 const program = process.argv[2]

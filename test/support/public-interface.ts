@@ -22,6 +22,9 @@ function packageItems(root) {
   ]
 }
 
+/** Up to release 0.8, `ui` and `dashboards` were not below `web`. */
+const withoutMetrics = /^src\/((web\/)?(ui|dashboards)|config\/(?!saved|operator)|server\/simulation|cli\/(?!serve))/
+
 /**
  * Also finds metrics that only a hive, a bucket or a mechanism of discovery has. Code that defines no metrics is left
  * out.
@@ -31,11 +34,7 @@ function metricsInSources(root) {
     readdirSync(join(root, folder), { recursive: true }).map((file) => `${folder}/${file}`),
   )
   return files
-    .filter(
-      (file) =>
-        file.endsWith('.ts') &&
-        !/^src\/(web\/(ui|dashboards)|config\/(?!saved|operator)|server\/simulation|cli\/(?!serve))/.test(file),
-    )
+    .filter((file) => file.endsWith('.ts') && !withoutMetrics.test(file))
     .flatMap((file) => [
       ...readFileSync(join(root, file), 'utf8').matchAll(
         /'((?:prometheus|promhive|alertmanager|pushgateway|thanos|process|nodejs|go|net_conntrack)_\w+[a-z\d])'/g,

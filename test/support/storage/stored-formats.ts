@@ -18,6 +18,7 @@ import { silentLogger as logger } from '../../../src/core/base/logger.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { finishSteps } from '../../../src/core/base/steps.ts'
 import { encodeLabels } from '../../../src/core/model/label-bytes.ts'
+import { equals } from '../../../src/core/model/matcher.ts'
 import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { openLayout, writeLayout } from '../../../src/storage/data-directory/layout.ts'
@@ -28,6 +29,7 @@ import {
   placesVersion,
   takeoverVersion,
 } from '../../../src/storage/data-directory/newer-formats.ts'
+import { RuleDelay } from '../../../src/storage/retention/rules/delay.ts'
 import { encodeMeta, newCompaction, noStats } from '../../../src/storage/tsdb/block/meta.ts'
 import { blockUlid } from '../../../src/storage/tsdb/block/ulid.ts'
 import { staleHistogram } from '../../../src/storage/tsdb/chunks/histogram.ts'
@@ -102,6 +104,9 @@ async function writeFiles(disk, record) {
     manifests,
     hasCutsAhead: () => false,
   }).apply(0, 1, [], 0)
+
+  const delay = new RuleDelay({ disk, clock, logger, dataDirectory: '/data', hive: 'h' })
+  delay.adopt([{ match: '{i="1"}', matchers: [equals('i', '1')], timeMs: 3_600_000 }])
 
   const places = new PositionsFile(disk, '/data', logger)
   await places.write(endpoints)

@@ -1,7 +1,9 @@
-// Fixed records of rules, incidents, acknowledgements and claims, as they are stored.
+// Fixed records of rules, incidents, acknowledgements, claims and schedules, as they are stored.
+import { endedRecordOf, recordOf } from '../../../protocols/alertmanager/schedule.ts'
 import { encodeFrame } from '../../../protocols/bus/incident-records.ts'
 import { encodeEntry, packRecord } from '../../../protocols/bus/rule-records.ts'
 import { printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
+import { equals } from '../../../src/core/model/matcher.ts'
 import { putClaim } from '../../../src/storage/bucket/identity/claims.ts'
 
 const atMs = 1_700_000_000_000
@@ -96,9 +98,18 @@ async function claim() {
   return parts
 }
 
+/** The silences that store a schedule, and its end. */
+function schedule() {
+  const timing = { cron: '0 2 * * SUN', durationMs: 9, timezone: 'UTC', firstDay: '2027-03-01', lastDay: '2027-04-01' }
+  const author = { createdBy: 'ann', comment: 'größer', annotations: {}, createdAtMs: atMs }
+  const one = { id: 's', matchers: [equals('job', 'db')], ...timing, ...author }
+  return JSON.stringify([recordOf(one), endedRecordOf(one, atMs + 1)])
+}
+
 export const storedRecords = async () => ({
   'rule-state/records': Buffer.concat(ruleRecords()),
   'incidents/records': Buffer.concat(incidents()),
   acknowledgement: printAcknowledgementComment({ note: 'on it', fingerprint: '5ef77f1f8a3ecaa4', firingSinceMs: atMs }),
   claim: Buffer.concat(await claim()),
+  schedule: schedule(),
 })
