@@ -48,6 +48,7 @@ async function server(metrics, options = {}) {
   const reports = () =>
     new MetricUseReports({
       recorder,
+      workerReads: (names) => storage.holders.requestAll(operations.queriedMetrics, names),
       queryable: shardsQueryable(storage),
       clock: world.clock,
       lookbackMs: 5 * minuteMs,
@@ -227,6 +228,13 @@ describe('unused metrics', () => {
     expect((await one.use('dropped')).isArriving).toBe(true)
     await one.wait(6 * minuteMs)
     expect(await one.use('dropped')).toMatchObject({ isArriving: false, queriedMs: null })
+  })
+
+  it('knows the last query of a metric that has never been in the head', async () => {
+    const one = await server(['other'])
+    expect((await one.use('backfilled')).queriedMs).toBeNull()
+    await one.query('backfilled')
+    expect((await one.use('backfilled')).queriedMs).toBeGreaterThanOrEqual(startMs)
   })
 
   it('starts over after a damaged file, and after more reads than a worker remembers', async () => {

@@ -16,12 +16,15 @@ import { familiesOf, isAboutHealth, isGenerated } from '../../storage/metric-use
 import type { UseRecorder } from '../../storage/metric-use/use-recorder.ts'
 import { isUnread, knownMs, observedMsMin } from '../../storage/metric-use/use-table.ts'
 import { Read, type Queryable } from '../../storage/query/queryable.ts'
+import type { QueriedResponse } from '../../storage/shards/shared/operations.ts'
 import { namesMetrics } from '../../storage/shards/worker/queried-metrics.ts'
 import type { QueryLanguage } from '../../web/api/prometheus/query-routes.ts'
 import type { WithWarnings } from '../../web/api/prometheus/usage/cardinality-routes.ts'
 
 export type MetricUseDependencies = Readonly<{
   recorder: Pick<UseRecorder, 'current'>
+  /** What each storage worker remembers of the reads of these metrics. */
+  workerReads: (metrics: readonly string[], signal: Cancellation) => Promise<readonly QueriedResponse[]>
   queryable: Pick<Queryable, 'latest'>
   clock: Clock
   lookbackMs: number
@@ -56,6 +59,8 @@ export class MetricUseReports {
     const unused = new Set((await this.#unusedOf(table.rows())).flatMap(namesOf))
     const titles = await dashboards(metrics)
     const arriving = await Promise.all(metrics.map((name) => this.#isArriving(name, signal)))
+    const unobserved = metrics.filter((name) => table.get(name) === undefined)
+    const unrecordedReads = await this.#unrecordedReads(unobserved, signal)
     const rulesReading = this.#ruleReaders()
     const recorded = this.#recordedNames()
     const sentTo = forwarding(endpoints())
@@ -66,7 +71,7 @@ export class MetricUseReports {
         name,
         rules: rulesReading(name),
         dashboards: titles[i]!,
-        queriedMs: row?.lastUse?.atMs ?? null,
+        queriedMs: row?.lastUse?.atMs ?? unrecordedReads.get(name) ?? null,
         isGenerated: isGenerated(name) || recorded.has(name),
         isUnused: unused.has(name),
         observedMs: row === undefined ? 0 : knownMs(row),
@@ -107,6 +112,13 @@ export class MetricUseReports {
     const observedMs = Math.max(0, largest(rows.map(knownMs)))
     const shortRetentionDays = shortDaysWithin(this.#deps.retentionMs())
     return { data: { observedMs, observedMsMin, shortRetentionDays, metrics }, warnings }
+  }
+
+  /** The record lacks metrics that are only in blocks, such as backfilled ones. Returns the times of their last reads. */
+  async #unrecordedReads(metrics: readonly string[], signal: Cancellation): Promise<Map<string, number>> {
+    const reports = metrics.length === 0 ? [] : await this.#deps.workerReads(metrics, signal)
+    const reads = metrics.map((name, i) => [name, largest(reports.map(({ lastMs }) => lastMs[i]!))] as const)
+    return new Map(reads.filter(([, atMs]) => atMs > 0))
   }
 
   /** The families of which no query, rule or dashboard reads any part. */
