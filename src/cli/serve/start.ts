@@ -7,6 +7,7 @@ import { unlessAbsent } from '../../core/base/file-errors.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { isLoopback } from '../init/loopback.ts'
+import { olderSetupAdvice } from '../init/older-setup.ts'
 import { flagName, flagsIn, isOfOtherUser, startFile, withOverrides } from '../init/start-file.ts'
 
 /** The flags that let a visitor change something. */
@@ -31,7 +32,9 @@ export function startOf(given: readonly string[], directory: string): Start {
 
   const text = readIfPresent(join(directory, startFile))
   if (text === null) {
-    const advice = 'run `promhive init` in an empty directory, or start the server with `promhive serve`'
+    const advice =
+      olderSetupAdvice(directory) ??
+      'run `promhive init` in an empty directory, or start the server with `promhive serve`'
     return { kind: 'problem', text: `cannot find ${startFile} in ${directory}: ${advice}` }
   }
 

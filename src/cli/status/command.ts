@@ -1,7 +1,10 @@
 // The command lines of `promhive status` and `promhive check`. Both concern the server that `promhive init` has set up
 // in the current directory, or else the service.
 import { Command } from 'commander'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { defaultUrl, directoryArguments } from '../init/local-service.ts'
+import { olderSetupAdvice } from '../init/older-setup.ts'
+import { startFile } from '../init/start-file.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { StatusFlags } from './status.ts'
 
@@ -20,7 +23,13 @@ export function checkCommand(io: ToolIo, ended: (code: number) => void): Command
     .description('Checks the flags and all files of the server in this directory, or else those of the service.')
     .exitOverride()
     .showHelpAfterError('Try --help.')
-    .action(async () =>
-      ended((await import('../tool/check/service.ts')).checkService(directoryArguments(io) ?? [], io)),
-    )
+    .action(async () => {
+      const flags = directoryArguments(io)
+      // The result for the service would be taken for that of this directory
+      const advice = flags === null ? olderSetupAdvice('.') : null
+      if (advice !== null) throw new PromhiveError('NOT_FOUND', `cannot use ${startFile}: ${advice}`)
+
+      const { checkService } = await import('../tool/check/service.ts')
+      ended(checkService(flags ?? [], io))
+    })
 }

@@ -1,5 +1,6 @@
 // Which flags `promhive start` passes to the server, and when it refuses to.
-import { chownSync, writeFileSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { chownSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { defaultUrl } from '../../../src/cli/init/local-service.ts'
@@ -70,4 +71,17 @@ it.each([
 it('says what to do in another directory', () => {
   const path = join(initialized().path, 'other')
   expect(startOf([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('run `promhive init`') })
+})
+
+it('says where the flags are in a directory that release 0.8 has set up, and so does check', () => {
+  const { path } = initialized()
+  rmSync(join(path, startFile))
+  const comment = 'What to scrape, and which rules to evaluate, in the format of Prometheus.'
+  writeFileSync(join(path, 'prometheus.yml'), `# ${comment} Start the server in this directory:\n`)
+  const advice = expect.stringContaining('at the top of prometheus.yml')
+  expect(startOf([], path)).toEqual({ kind: 'problem', text: advice })
+
+  const program = join(import.meta.dirname, '../../../src/cli/promhive.js')
+  const check = spawnSync(process.execPath, [program, 'check'], { cwd: path, encoding: 'utf8' })
+  expect(check).toMatchObject({ status: 1, stderr: advice })
 })
