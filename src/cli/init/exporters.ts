@@ -47,6 +47,18 @@ const bodyBytesMax = 32 << 20
 
 export const portOf = (url: URL): string => url.port || (url.protocol === 'https:' ? '443' : '80')
 
+/** A name, optional labels, a value and an optional timestamp. */
+const sampleLine = /^[a-z_:][\w:]*(\s*\{.*\}\s*|\s+)[-+]?([\d.]+(e[-+]?\d+)?|inf|nan)(\s+-?\d+)?$/i
+
+/** Types are optional, and handwritten exporters often leave them out. Then all but comments must be samples. */
+function isExposition(text: string): boolean {
+  if (text.includes('\n# TYPE ')) return true
+
+  const lines = text.split('\n').map((line) => line.trim())
+  const content = lines.filter((line) => line !== '' && !line.startsWith('#'))
+  return content.length > 0 && content.every((line) => sampleLine.test(line))
+}
+
 /** The job for the exporter at this URL, or why there is none. */
 export async function identifyExporter(url: URL, http: Http): Promise<Identity | Readonly<{ problem: string }>> {
   const client = http.client({ ...defaultHttpClientOptions, followRedirects: false })
@@ -62,7 +74,7 @@ export async function identifyExporter(url: URL, http: Http): Promise<Identity |
     if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
     const kind = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
     if (kind !== undefined) return { job: kind.job, disks: kind.job === 'node' ? watchedDisks(text) : null }
-    return text.includes('\n# TYPE ')
+    return isExposition(text)
       ? { job: `port-${portOf(url)}`, disks: null }
       : { problem: `${url.href} serves no metrics` }
   } catch (thrown) {
