@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { Installation, skipped, stepMs } from '../support/kubernetes/installation.ts'
-import { expectNothingLost, startWorkload, workloadValues } from '../support/kubernetes/workload-checks.ts'
+import { expectNothingLost, deployWithWorkload, workloadValues } from '../support/kubernetes/workload-checks.ts'
 
 const pods = ['promhive-0', 'promhive-1', 'promhive-2']
 const observedMs = 300_000
@@ -20,8 +20,8 @@ describe.skipIf(skipped)(`busy nodes ${skipped}`, { timeout: stepMs }, () => {
   it('get few connections, are not killed, and keep paging', async () => {
     const installation = new Installation()
     onTestFinished(() => installation.remove(), stepMs)
-    await installation.deploy(mergeValues(workloadValues, { hive: { enabled: true }, server: { replicaCount: 3 } }))
-    await startWorkload(installation)
+    const values = mergeValues(workloadValues, { hive: { enabled: true }, server: { replicaCount: 3 } })
+    await deployWithWorkload(installation, () => installation.deploy(values))
     await installation.kubectl('set resources statefulset/promhive --limits=cpu=100m --requests=cpu=100m')
 
     const lengths = []

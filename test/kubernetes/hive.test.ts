@@ -6,10 +6,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { imageValues, Installation, patiently, skipped, stepMs } from '../support/kubernetes/installation.ts'
 import {
+  deployWithWorkload,
   expectNoFalseAlerts,
   expectNothingLost,
   reportOf,
-  startWorkload,
   workloadValues,
 } from '../support/kubernetes/workload-checks.ts'
 import { temporaryDirectory } from '../support/processes.ts'
@@ -38,8 +38,8 @@ describe.skipIf(skipped)(`a hive ${skipped}`, { timeout: stepMs }, () => {
   const installation = new Installation()
 
   beforeAll(async () => {
-    await (previousImage ? deployPreviousRelease(installation) : installation.deploy(values))
-    await startWorkload(installation)
+    const deploy = () => (previousImage ? deployPreviousRelease(installation) : installation.deploy(values))
+    await deployWithWorkload(installation, deploy)
   }, stepMs)
   afterAll(() => installation.remove(), stepMs)
 

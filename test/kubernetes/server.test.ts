@@ -5,7 +5,7 @@ import { Installation, patiently, skipped, stepMs } from '../support/kubernetes/
 import {
   expectNoFalseAlerts,
   expectNothingLost,
-  startWorkload,
+  deployWithWorkload,
   workloadValues,
 } from '../support/kubernetes/workload-checks.ts'
 
@@ -16,10 +16,7 @@ describe.skipIf(skipped)(`one server ${skipped}`, { timeout: stepMs }, () => {
   const reloadsSuccessful = () =>
     installation.values('last_over_time({__name__=~"(prometheus|alertmanager)_config_last_reload_successful"}[45s])')
 
-  beforeAll(async () => {
-    await deploy({})
-    await startWorkload(installation)
-  }, stepMs)
+  beforeAll(() => deployWithWorkload(installation, () => deploy({})), stepMs)
   afterAll(() => installation.remove(), stepMs)
 
   it('refuses a route without its receiver', async () => {

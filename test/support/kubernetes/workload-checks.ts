@@ -27,8 +27,11 @@ const unrelatedAlerts = /^(Workload|Watchdog|InfoInhibitor|Node|KubeAPIErrorBudg
 
 export const reportOf = (installation) => installation.get(service, '/report')
 
-/** Resolves after the first page. */
-export async function startWorkload(installation) {
+/**
+ * Creates the workload, lets `deploy` install the chart, and resolves after the first page. In the other order, the
+ * first notifications would find no receiver, and the chart's alerts would rightly report that.
+ */
+export async function deployWithWorkload(installation, deploy) {
   const metadata = { name: 'workload', labels: { app: 'workload' } }
   const container = {
     name: 'workload',
@@ -42,8 +45,13 @@ export async function startWorkload(installation) {
     { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
     { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: metadata.labels, ports: [{ port: 8080 }] } },
   ]
-  await installation.kubectl('create -f -', { apiVersion: 'v1', kind: 'List', items })
+  await installation.kubectl(`create namespace ${installation.namespace}`)
+  // Pods are refused until the namespace has its service account
+  const create = () => installation.kubectl('apply -f -', { apiVersion: 'v1', kind: 'List', items })
+  await until('the workload is created', create, patiently.timeout, 1_000)
   await until('the workload responds', () => reportOf(installation), patiently.timeout, patiently.interval)
+
+  await deploy()
   await installation.get(service, '/start')
   const hasPaged = async () => (await reportOf(installation)).pages.some(({ labels }) => labels.outage === 'lasting')
   await until('the first page', hasPaged, patiently.timeout, patiently.interval)
@@ -90,5 +98,7 @@ export async function expectNoFalseAlerts(installation) {
       .filter((name) => !unrelatedAlerts.test(name))
   await installation.get(service, '/stop')
   await expect.poll(() => names('ALERTS{alertstate="pending"}'), { timeout: 780_000, interval: 10_000 }).toEqual([])
-  expect(await names('last_over_time(ALERTS{alertstate="firing"}[1d])')).toEqual([])
+  const failures = await installation.query('max_over_time(alertmanager_notifications_failed_total[1d]) > 0')
+  const fired = await names('last_over_time(ALERTS{alertstate="firing"}[1d])')
+  expect(fired, `failed notifications: ${JSON.stringify(failures)}`).toEqual([])
 }
