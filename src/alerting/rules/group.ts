@@ -86,6 +86,8 @@ export class GroupState {
   #evaluationMs = 0
   /** When the last evaluation began; 0 before the first. */
   #lastEvaluationMs = 0
+  /** The latest time for which the group was evaluated, whether that was a slot or an extra evaluation. */
+  #newestSlotMs = -Infinity
   /** By how much the wall clock was ahead of the monotonic one at the last evaluation; null before the first. */
   #clockLeadMs: number | null = null
   #stopped = false
@@ -150,6 +152,7 @@ export class GroupState {
     if ((pausedUntilMs?.(this.options) ?? 0) > 0) return this.#alerts.keep(slotMs)
 
     metrics.iterations.labels(this.key).inc()
+    this.#newestSlotMs = Math.max(this.#newestSlotMs, slotMs)
     const samples = await this.#evaluateRules(slotMs)
     if (samples !== null) {
       metrics.groupSamples.labels(this.key).set(samples)
@@ -187,6 +190,7 @@ export class GroupState {
     if (Math.abs(byMs) < clockSetMs) return
 
     this.#logger.warn({ seconds: byMs / 1000 }, 'The clock was set: the durations of alerts are not affected')
+    this.#newestSlotMs += byMs
     for (const rule of this.#rules) {
       rule.lackedMs += byMs
       rule.loadedMs += byMs
@@ -342,9 +346,10 @@ export class GroupState {
   /** Stores a result, and sets the rule's health. After storing an incomplete result, it throws UNAVAILABLE. */
   async #write(rule: Rule, { samples, lacks, input }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
     const { appender, isMoving, nowMs } = this.#environment
-    // In a hive, where `isMoving` is defined, another node may have written newer slots already. So the storage must
-    // accept the samples of a late evaluation out of order
-    const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
+    // A hive, where `isMoving` is defined, evaluates missed slots late. Another node may have written newer slots by
+    // then, or this one an extra evaluation. So the storage must accept these samples out of order
+    const mayHaveNewer = nowMs() - slotMs >= this.intervalMs || slotMs < this.#newestSlotMs
+    const isLate = isMoving !== undefined && mayHaveNewer
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
     // Series that are computed from an incomplete input are incomplete for just as long
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0

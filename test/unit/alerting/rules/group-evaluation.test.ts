@@ -554,6 +554,20 @@ describe('takeovers and reloads', () => {
     expect(rig.selectLast.mock.calls.map((call) => call.slice(1, 3))).toEqual([[at(-2) - 7, at(1)]])
   })
 
+  it.each([
+    { name: 'is stored after an extra evaluation', extraMs: at(1.5), stepMs: 0, lateMs: 10 * minute },
+    { name: 'must be in order without one', extraMs: at(0.5), stepMs: 0, lateMs: 0 },
+    { name: 'must be in order if only the clock was set back', extraMs: at(10.5), stepMs: -10 * minute, lateMs: 0 },
+  ])('the last missed slot $name', async ({ extraMs, stepMs, lateMs }) => {
+    const rig = start([record], inHive)
+    const append = vi.spyOn(rig.appender, 'append')
+    rig.nowMs = extraMs
+    await rig.group.evaluate(extraMs)
+    Object.assign(rig, { nowMs: at(1.8) - stepMs, stepMs })
+    await rig.group.evaluate(at(1))
+    expect(append.mock.lastCall[0]).toMatchObject({ timeMs: at(1), lateMs })
+  })
+
   it("ends the previous owner's series once, as soon as they can be read", async () => {
     const rig = start([record])
     await rig.evaluate(one)
