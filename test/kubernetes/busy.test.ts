@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { Installation, skipped, stepMs } from '../support/kubernetes/installation.ts'
-import { expectNothingLost, deployWithWorkload, workloadValues } from '../support/kubernetes/workload-checks.ts'
+import { deployWithWorkload, expectNothingLost, workloadValues } from '../support/kubernetes/workload-checks.ts'
 
 const pods = ['promhive-0', 'promhive-1', 'promhive-2']
 const observedMs = 300_000

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { Installation, patiently, skipped, stepMs } from '../support/kubernetes/installation.ts'
 import {
+  deployWithWorkload,
   expectNoFalseAlerts,
   expectNothingLost,
-  deployWithWorkload,
   workloadValues,
 } from '../support/kubernetes/workload-checks.ts'
 

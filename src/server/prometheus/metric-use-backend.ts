@@ -114,7 +114,7 @@ export class MetricUseReports {
     return { data: { observedMs, observedMsMin, shortRetentionDays, metrics }, warnings }
   }
 
-  /** The record lacks metrics that are only in blocks, such as backfilled ones. Returns the times of their last reads. */
+  /** The record lacks metrics that are only in blocks, such as backfilled ones. Returns when each was last read. */
   async #unrecordedReads(metrics: readonly string[], signal: Cancellation): Promise<Map<string, number>> {
     const reports = metrics.length === 0 ? [] : await this.#deps.workerReads(metrics, signal)
     const reads = metrics.map((name, i) => [name, largest(reports.map(({ lastMs }) => lastMs[i]!))] as const)
