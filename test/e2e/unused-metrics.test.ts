@@ -90,4 +90,19 @@ ${rule.replace(/^/gm, '    ')}`
       warnings: [expect.stringMatching(/the node a has not responded/)],
     })
   })
+
+  it('warns instead of failing while a shard has no live replica', async () => {
+    const hive = await realHive(['--cluster.shards=4', '--cluster.replicas=1'])
+    const [a, b] = [await hive.start('a'), await hive.start('b')]
+    await until('both nodes are members', async () => (await hive.status()).nodes.length === 2)
+    await hive.settled()
+    await a.value('backfilled')
+
+    await b.stop('SIGKILL')
+    const use = async () => (await fetch(`${a.url}/api/promhive/cardinality/use?metric=backfilled`)).json()
+    await expect.poll(use, { timeout: 60_000 }).toMatchObject({
+      data: { metrics: [{ queriedMs: expect.any(Number) }] },
+      warnings: [expect.stringMatching(/the node b has not responded/)],
+    })
+  })
 })

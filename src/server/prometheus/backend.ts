@@ -7,6 +7,7 @@ import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import type { Random } from '../../core/ports/random.ts'
 import { withoutExternalLabels } from '../../promql/external-labels.ts'
+import { Gaps } from '../../storage/shards/shared/gaps.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { queryLanguage } from './language.ts'
@@ -142,7 +143,9 @@ function cardinalityBackend(
     const { MetricUseReports } = await import('./metric-use-backend.ts')
     return new MetricUseReports({
       recorder: deps.useRecorder(),
-      workerReads: (metrics, signal) => deps.storage().holders.requestAll(operations.queriedMetrics, metrics, signal),
+      // A shard without a live replica must not fail the report, and the recorder already warns of its nodes
+      workerReads: (metrics, signal) =>
+        deps.storage().holders.requestAll(operations.queriedMetrics, metrics, signal, new Gaps({ startMs: -Infinity })),
       queryable: deps.queries().queryable,
       clock: deps.clock,
       lookbackMs: deps.settings.flags['query.lookback-delta'],

@@ -120,7 +120,7 @@ export class QueriedMetrics {
     }
   }
 
-  /** For nodes of releases before 0.9, which keep no record of their own. */
+  /** For metrics that the record of use lacks, and for nodes of releases before 0.9, which keep no such record. */
   lastReads(head: Head, metrics: readonly string[]): QueriedResponse {
     const sinceMs = Math.max(this.#startMs, this.#forgottenMs, this.#clock.nowMs() - rememberedMs)
     const selectors = Array.from(this.#selectors.byKey.values(), ({ matchers, atMs }) => ({
