@@ -187,10 +187,11 @@ export class GroupState {
   #followClock(leadMs: number): void {
     const byMs = Math.round(leadMs - (this.#clockLeadMs ?? leadMs))
     this.#clockLeadMs = leadMs
+    // Slots that are repeated after a step back, however small, were not missed
+    this.#newestSlotMs += Math.min(byMs, 0)
     if (Math.abs(byMs) < clockSetMs) return
 
     this.#logger.warn({ seconds: byMs / 1000 }, 'The clock was set: the durations of alerts are not affected')
-    this.#newestSlotMs += byMs
     for (const rule of this.#rules) {
       rule.lackedMs += byMs
       rule.loadedMs += byMs
@@ -473,6 +474,7 @@ export class GroupState {
     from.close()
     this.#evaluationMs = from.#evaluationMs
     this.#lastEvaluationMs = from.#lastEvaluationMs
+    this.#newestSlotMs = from.#newestSlotMs
     this.#clockLeadMs = from.#clockLeadMs
     this.#alerts.olderSearch.isPending ||= from.#alerts.olderSearch.isPending
 

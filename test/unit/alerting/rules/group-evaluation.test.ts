@@ -558,11 +558,14 @@ describe('takeovers and reloads', () => {
     { name: 'is stored after an extra evaluation', extraMs: at(1.5), stepMs: 0, lateMs: 10 * minute },
     { name: 'must be in order without one', extraMs: at(0.5), stepMs: 0, lateMs: 0 },
     { name: 'must be in order if only the clock was set back', extraMs: at(10.5), stepMs: -10 * minute, lateMs: 0 },
-  ])('the last missed slot $name', async ({ extraMs, stepMs, lateMs }) => {
+    { name: 'must be in order after a small step back too', extraMs: at(1) + 3000, stepMs: -8000, lateMs: 0 },
+    { name: 'is stored after a reload too', extraMs: at(1.5), stepMs: 0, reloads: true, lateMs: 10 * minute },
+  ])('the last missed slot $name', async ({ extraMs, stepMs, reloads = false, lateMs }) => {
     const rig = start([record], inHive)
     const append = vi.spyOn(rig.appender, 'append')
     rig.nowMs = extraMs
     await rig.group.evaluate(extraMs)
+    if (reloads) rig.reload()
     Object.assign(rig, { nowMs: at(1.8) - stepMs, stepMs })
     await rig.group.evaluate(at(1))
     expect(append.mock.lastCall[0]).toMatchObject({ timeMs: at(1), lateMs })
