@@ -1,13 +1,15 @@
 // Up to release 0.8, `promhive init` wrote no file with flags, but a command in a comment of prometheus.yml. Without
 // these flags, a server has no Alertmanager and listens on all addresses.
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { unlessAbsent } from '../../core/base/file-errors.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
 import { startFile } from './start-file.ts'
 
 /** What to do in a directory that lacks the file with the flags. Null unless such a release has set it up. */
 export function olderSetupAdvice(directory: string): string | null {
-  const config = unlessAbsent(() => readFileSync(join(directory, 'prometheus.yml'), 'utf8')) ?? ''
+  if (existsSync(join(directory, startFile))) return null
+
+  const config = ifUsable(() => readFileSync(join(directory, 'prometheus.yml'), 'utf8')) ?? ''
   if (!config.includes('Start the server in this directory:')) return null
   return (
     'an earlier release has set up this directory, and left its command at the top of prometheus.yml. ' +

@@ -24,12 +24,11 @@ export function checkCommand(io: ToolIo, ended: (code: number) => void): Command
     .exitOverride()
     .showHelpAfterError('Try --help.')
     .action(async () => {
-      const flags = directoryArguments(io)
       // The result for the service would be taken for that of this directory
-      const advice = flags === null ? olderSetupAdvice('.') : null
+      const advice = olderSetupAdvice('.')
       if (advice !== null) throw new PromhiveError('NOT_FOUND', `cannot use ${startFile}: ${advice}`)
 
       const { checkService } = await import('../tool/check/service.ts')
-      ended(checkService(flags ?? [], io))
+      ended(checkService(directoryArguments(io) ?? [], io))
     })
 }

@@ -1,6 +1,6 @@
 // Which flags `promhive start` passes to the server, and when it refuses to.
 import { spawnSync } from 'node:child_process'
-import { chownSync, rmSync, writeFileSync } from 'node:fs'
+import { chownSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { defaultUrl } from '../../../src/cli/init/local-service.ts'
@@ -84,4 +84,10 @@ it('says where the flags are in a directory that release 0.8 has set up, and so 
   const program = join(import.meta.dirname, '../../../src/cli/promhive.js')
   const check = spawnSync(process.execPath, [program, 'check'], { cwd: path, encoding: 'utf8' })
   expect(check).toMatchObject({ status: 1, stderr: advice })
+})
+
+it('gives the usual advice if prometheus.yml cannot be read', () => {
+  const path = join(initialized().path, 'other')
+  mkdirSync(join(path, 'prometheus.yml'), { recursive: true })
+  expect(startOf([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('run `promhive init`') })
 })
