@@ -13,11 +13,17 @@ async function identify(body) {
 it.each([
   { name: 'with types', body: '# TYPE orders counter\n' },
   { name: 'without types', body: 'orders_total 3\n' },
-  { name: 'with labels and a timestamp', body: '# shop\norders{path="/a b"} 1.5e3 1700000000000\n\nstock -Inf\n' },
+  {
+    name: 'with labels and a timestamp',
+    body: '# shop\norders{path="/a b"} 1.5e3 1700000000000\n\nstock -Inf\nlimit Infinity\n',
+  },
 ])('an exporter $name is recognized', async ({ body }) => {
   expect(await identify(body)).toMatchObject({ job: expect.stringMatching(/^port-\d+$/) })
 })
 
-it.each(['', 'OK\n', '{"orders": 3}', 'version 2\nall is well\n'])('%j is no exporter', async (body) => {
-  expect(await identify(body)).toEqual({ problem: expect.stringContaining('serves no metrics') })
-})
+it.each(['', 'OK\n', '{"orders": 3}', 'version 1.2.3\n', 'version 2\nall is well\n'])(
+  '%j is no exporter',
+  async (body) => {
+    expect(await identify(body)).toEqual({ problem: expect.stringContaining('serves no metrics') })
+  },
+)

@@ -48,7 +48,7 @@ const bodyBytesMax = 32 << 20
 export const portOf = (url: URL): string => url.port || (url.protocol === 'https:' ? '443' : '80')
 
 /** A name, optional labels, a value and an optional timestamp. */
-const sampleLine = /^[a-z_:][\w:]*(\s*\{.*\}\s*|\s+)[-+]?([\d.]+(e[-+]?\d+)?|inf|nan)(\s+-?\d+)?$/i
+const sampleLine = /^[a-z_:][\w:]*(\s*\{.*\}\s*|\s+)[-+]?((\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?|inf(inity)?|nan)(\s+-?\d+)?$/i
 
 /** Types are optional, and handwritten exporters often leave them out. Then all but comments must be samples. */
 function isExposition(text: string): boolean {
