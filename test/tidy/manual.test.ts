@@ -39,12 +39,10 @@ it('the navigation has all pages of docs/', () => {
 })
 
 it('guides link to no internals, and name no older release', () => {
-  // The upgrades are about older releases, and figures name the release that was measured
-  const exempt = ['docs/upgrades.md', 'docs/performance.md']
   const guides = Array.from(pages.values(), ({ path }) => path).filter((path) => /^docs\/[^/]+$/.test(path))
   const unwanted = /\]\(internals\/|\b(release|chart|Promhive)s?\s+(before\s+)?0\.\d/g
   const found = guides
-    .filter((path) => !exempt.includes(path))
+    .filter((path) => path !== 'docs/upgrades.md')
     .flatMap((path) => Array.from(read(path).matchAll(unwanted), ([text]) => `${path}: ${text}`))
 
   expect(found).toEqual([])
