@@ -146,6 +146,8 @@ describe.skipIf(process.env['DEBIAN_MACHINES'] === undefined).each(setups)(
     it('returns to one server, and to Prometheus', async () => {
       await site.machine.reboot()
       await hasSettled(site.machine)
+      // A node reports the state of the hive before it serves queries
+      await soon('it serves queries', () => site.api('query?query=1'))
       await follow('sudo promhive migrate --finish --yes')
       const times = await site.upTimes()
 
