@@ -34,12 +34,16 @@ export function editLoopbackJobs(world: HiveWorld, rng: Rng, endMs: number, repo
     edit(lastEditMs, [original])
   }
 
-  watchScrapers(world, report)
-  world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, report))
+  const cutOffMs = watchScrapers(world, report)
+  world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, cutOffMs, report))
 }
 
-/** Compares node numbers within each hive: a clone continues its node, and a second hive has its own first node. */
-function watchScrapers(world: HiveWorld, report: (promise: string) => void): void {
+/**
+ * Compares node numbers within each hive: a clone continues its node, and a second hive has its own first node.
+ * @returns a growing list of the times at which a node scraped although another one had taken over its work.
+ */
+function watchScrapers(world: HiveWorld, report: (promise: string) => void): readonly number[] {
+  const cutOffMs: number[] = []
   const firstScrapers = new Map<string, number>()
   for (const address of [unedited, edited, prober])
     world.network.serve(address, ({ from }) => {
@@ -50,14 +54,30 @@ function watchScrapers(world: HiveWorld, report: (promise: string) => void): voi
       const first = firstScrapers.get(key) ?? membership.number
       firstScrapers.set(key, first)
       if (first !== membership.number) report(`${from} scrapes ${key}, which node ${first} has scraped before`)
+
+      const isCutOff = world.nodes.some((node) => node.membership.isTakenOver(membership.number))
+      if (isCutOff && address === unedited) cutOffMs.push(world.clock.nowMs())
       return { status: 200 }
     })
+  return cutOffMs
 }
 
-/** Both jobs mean the same machine, so the edited one may be down only while the other one is. */
-async function checkOutages(world: HiveWorld, runMs: number, report: (promise: string) => void): Promise<void> {
+/**
+ * Both jobs mean the same machine, so the edited one may be recorded as down only while the other one is. While that
+ * machine is cut off, the other nodes record both as down. Its own samples later replace these only where the labels
+ * are equal, so such times are left out.
+ */
+async function checkOutages(
+  world: HiveWorld,
+  runMs: number,
+  cutOffMs: readonly number[],
+  report: (promise: string) => void,
+): Promise<void> {
+  // Without the lookback, in which a series continues after its writer has crashed
+  const editedIsDown = `last_over_time(up{instance="${edited}"}[${intervalMs}ms]) == 0`
   const machineIsDown = `min_over_time(up{instance="${unedited}"}[${5 * intervalMs}ms] offset -${2 * intervalMs}ms) == 0`
-  const onlyEditedIsDown = `up{instance="${edited}"} == 0 unless on () ${machineIsDown}`
+  const machineIsCutOff = cutOffMs.map((atMs) => `abs(vector(time() * 1000) - ${atMs}) <= ${3 * intervalMs}`)
+  const onlyEditedIsDown = [editedIsDown, machineIsDown, ...machineIsCutOff].join(' unless on () ')
   const query = `count_over_time((${onlyEditedIsDown})[${runMs}ms:${intervalMs}ms])`
 
   const queries = world.nodes[0]?.roles.queries
