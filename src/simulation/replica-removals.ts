@@ -17,7 +17,11 @@ export function watchReplicaRemovals(world: HiveWorld): readonly Broken[] {
     const elsewhere = world.names.filter((other) => other !== name && hasReplica(other)).length
     const isReplaced = world.disk(name)!.exists(`/data/promhive/incoming/${shard}/shard`)
     const isDrained = nodeOf(table, number)?.state !== 'member'
-    if (isReplaced || elsewhere >= (isDrained ? 1 : table.copies)) return
+    // A download that cannot catch up is given up, which costs nothing while all in-sync replicas exist
+    const { ready, learning } = table.rows[shard]!
+    const sourcesExist = ready.length > 0 && ready.every((source) => hasReplica(nodeOf(table, source)!.name))
+    const isGivenUp = learning.includes(number) && sourcesExist
+    if (isReplaced || isGivenUp || elsewhere >= (isDrained ? 1 : table.copies)) return
     broken.push({
       promise: `${name} deletes its replica of shard ${shard}, which only ${elsewhere} other nodes have`,
       atMs: world.clock.monotonicMs(),
