@@ -46,7 +46,8 @@ const bytesIn = (directory) =>
 async function lastingBytes(server, isVictoria) {
   if (isVictoria) {
     await mergeVictoria(server)
-    return bytesIn(join(server.data, 'data')) + bytesIn(join(server.data, 'indexdb'))
+    // Newer versions keep the index inside `data`
+    return globSync(join(server.data, '{data,indexdb}')).reduce((sum, directory) => sum + bytesIn(directory), 0)
   }
   const { status, body } = await server.send('/api/v1/admin/tsdb/snapshot', new Uint8Array())
   expect(status, String(body)).toBe(200)
