@@ -1,5 +1,5 @@
 // Acknowledging by HTTP and by amtool. What is then notified is in
-// test/unit/alerting/alertmanager/acknowledgements.test.ts.
+// test/unit/alerting/alertmanager/acknowledgements.system.test.ts.
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { acknowledgementRoutes } from '../../../../src/web/api/alertmanager/acknowledgement-routes.ts'
 import { withScopes } from '../../../../src/web/api/alertmanager/scoped-backend.ts'
