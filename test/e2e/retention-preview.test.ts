@@ -36,6 +36,7 @@ it('previews a file, and then the same rules as those of the server', { timeout:
   const before = await home.start()
   const tried = tool('retention', 'preview', 'retention.yml', `--url=${before.url}`)
   expect(tried).toMatchObject({ status: 0, stdout: expect.stringMatching(table) })
+  expect(tried.stdout).toContain('there are more of them than shown')
   expect(tried.stderr).toMatch(/need a general retention of 2y, but the server has 15d/)
   expect(tried.stderr).toMatch(warnings)
   const broken = tool('retention', 'preview', 'broken.yml', `--url=${before.url}`)

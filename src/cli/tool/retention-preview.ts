@@ -56,6 +56,7 @@ function* report({ nowMs, rules, forecast, presentForecast }: RetentionPreviewDa
   const titles = ['RULE', 'KEPT FOR', 'SERIES', 'SIZE', 'WILL NEED', 'OLDEST SAMPLE', 'GOES NEXT']
   const rows = rules.map((rule) => cellsOf(rule, rules.length > 1 ? 'all other series' : 'all series', nowMs))
   yield layOutColumns([titles, ...rows].map((cells) => cells.join('\t')).join('\n'))
+  yield 'If series come and go, there are more of them than shown.'
   yield ''
   if (forecast === null) return yield 'There is no forecast yet: it needs two scrapes, or other new samples.'
 
