@@ -73,6 +73,9 @@ const refusedInStep2 = {
 const scrapeRows: Row[] = [
   { reason: 'Prometheus counts the lines before the error', fact: `stored: ${m0} #2`, values: ['', 'stale'],
     steps: [gauge({ value: 1 }), broken(gauge({ value: 2 }))] },
+  { reason: 'Prometheus counts the lines before the error', fact: `stored: ${total} #4`, values: ['', 'stale'],
+    settings: { features: [synthesis] },
+    steps: [family('m0_total', protoTypes.untyped)({ value: 1 }), null, counter({ value: 2 }), broken(counter({ value: 3 }))] },
   { reason: 'a marker that only one server has written', fact: `stored: ${m0} @-1500`, values: ['', '3'], ...refusedInStep2 },
   { reason: 'Prometheus loses exemplars of converted', fact: `stored exemplars: ${m0} @-1500`, values: ['', exemplarText],
     steps: [native({ exemplar: exemplar(-1500) })] },

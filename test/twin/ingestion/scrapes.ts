@@ -22,6 +22,8 @@ type Entry = {
   subject: string | null
   startMs?: number
   synthesis?: { startMs: number; origin: number; last: number }
+  /** Whether its last successful scrape left it live. An empty or failed scrape ends the series, but keeps this. */
+  wasLive?: boolean
 }
 type Sample = Readonly<{ subject: string; timeMs: number; value: Prediction; line?: Line; entry?: Entry }>
 type Cache = {
@@ -193,7 +195,7 @@ export class ScrapeModel {
       if (timeMs > this.#nowMs + 10 * minute) continue
       const value = this.#synthesize(entry, line, timeMs)
       const isTracked = line.timeMs === undefined || options.track_timestamps_staleness || entry.synthesis !== undefined
-      if (isTracked && (value !== null || this.#live.has(entry))) read.live.add(entry)
+      if (isTracked && (value !== null || entry.wasLive)) read.live.add(entry)
       if (value === null) continue
       read.samples.push({ subject, timeMs, value, line, entry })
       const { startMs } = entry.synthesis ?? line
@@ -210,6 +212,7 @@ export class ScrapeModel {
     this.#describe(described, hasFailed)
     if (hasFailed) return null
     for (const [entry, startMs] of starts) entry.startMs = startMs
+    for (const entry of seen.values()) entry.wasLive = read.live.has(entry)
     cache.entries = seen
     cache.counted.clear()
     return read
