@@ -79,12 +79,15 @@ export async function drainDead(dead: readonly NodeId[], deps: TakeoverDependenc
  * streams of its generation were created.
  */
 async function tryOrdinaryDrain(dead: readonly NodeId[], generation: Generation, member: HiveMember): Promise<boolean> {
+  const isServerDead = dead.some((node) => runsNats(generation, node))
   try {
     await member.drain(dead)
+    // A drain succeeds without NATS if its nodes are already draining, so this tests the quorum
+    if (isServerDead) await member.refreshTable()
     return true
   } catch (thrown) {
     const isNatsDown = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-    if (isNatsDown && dead.some((node) => runsNats(generation, node))) return false
+    if (isNatsDown && isServerDead) return false
     throw thrown
   }
 }

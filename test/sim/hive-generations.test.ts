@@ -111,6 +111,27 @@ it('a takeover reaches the other survivors before the command returns', options,
   expect(hive.generationsOf(world.node('c')).current.takeovers).toMatchObject([{ dead: [1, 2] }])
 })
 
+it('a node that is already draining can be given up while new servers wait for it', options, async () => {
+  const { hive, world } = await hiveOfFour()
+  const { membership, member } = world.node('b')
+  const generations = hive.generationsOf(world.node('b'))
+  const before = generations.current.id
+  await world.run(membership.drain(3))
+  while (generations.current.id === before) await world.clock.advance(10)
+
+  // The old servers store this drain in their last moment
+  world.destroy('a')
+  await world.run(membership.drain(1))
+  await world.clock.advance(30_000)
+  expect(membership.isApart).toBe(true)
+  expect(JSON.stringify(generations.extendStatus(clusterStatus('h', membership, member)))).toContain('drain --dead a')
+
+  await world.run(generations.drainDead([1]))
+  await world.clock.advance(60_000)
+  expect(hive.servers.hosts).toEqual(['b'])
+  expect(membership.isApart).toBe(false)
+})
+
 it('does the same for the same seed', options, async () => {
   const plan = { nodes: 3, events: [] }
   expect(await live(plan)).toEqual(await live(plan))

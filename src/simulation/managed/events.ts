@@ -1,5 +1,6 @@
 // What operators and accidents do to a simulated hive that runs its own NATS servers. Each event begins in a settled
 // hive, and resolves when the operator has nothing more to do. It throws if the hive does not let the operator finish.
+import { runsNats } from '../../../protocols/bus/nats-generation.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Rng } from '../../core/base/rng.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -110,6 +111,13 @@ async function loseMachineDuringMove(scene: Scene): Promise<void> {
   await untilMoving(scene)
   destroy(scene, dead)
   await drainDead(scene, [dead])
+
+  // The old servers may have stored the drain in their last moment. The new ones then still wait for the dead machine,
+  // and the status tells the operator to run the command again
+  await hive.world.clock.sleep(30_000)
+  const waitsForDead = (node: HiveNode): boolean =>
+    node.membership.isApart && runsNats(hive.generationsOf(node).current, dead.membership.number)
+  if (hive.members.some(waitsForDead)) await drainDead(scene, [dead])
 }
 
 /** The operator mistakes a partition for a death. The node must hand over its samples when it returns. */
