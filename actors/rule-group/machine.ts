@@ -72,6 +72,15 @@ function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
 /** Whether the wall clock is now more than an interval before the last evaluated slot. */
 const clockWasSetBack = (context: Context): boolean => context.slotMs - latestSlot(context) > context.intervalMs
 
+/**
+ * Whether samples of this time are from an evaluation on request, which says nothing about the slots before it. Only a
+ * group that was already running here can tell: another node's slots may have another phase.
+ */
+function isExtraEvaluation({ evaluations, before, slotMs, intervalMs, phaseMs }: Context, timeMs: number): boolean {
+  const wasRunning = evaluations > 0 || before !== null
+  return wasRunning && timeMs > slotMs && timeMs !== slotBefore(timeMs, intervalMs, phaseMs)
+}
+
 /** How far back missed slots are evaluated. */
 const catchUpMsMax = 60_000
 const lookupsMax = 6
@@ -113,7 +122,8 @@ export const ruleGroup = setup({
     resumeAfterLookup: assign(({ context }, lastMs: number | null) => {
       const { slotMs, intervalMs, phaseMs, takenOverMs, evaluations } = context
       const evaluatedHereMs = evaluations > 0 ? slotMs : 0
-      const doneMs = Math.max(lastMs ?? slotMs, evaluatedHereMs, takenOverMs! - catchUpMsMax)
+      const foundMs = lastMs === null || isExtraEvaluation(context, lastMs) ? slotMs : lastMs
+      const doneMs = Math.max(foundMs, evaluatedHereMs, takenOverMs! - catchUpMsMax)
       return { catchUpUntilMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
     }),
     // A group that has fallen behind is treated as just taken over, because another node may have evaluated it
