@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -30,9 +30,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -51,9 +51,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -73,9 +73,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -87,9 +87,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -101,9 +101,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -116,9 +116,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -165,9 +165,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -408,9 +408,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -441,9 +441,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 data:
   nats.conf: |
     listen: "0.0.0.0:4222"
@@ -471,9 +471,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3607,9 +3607,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3632,9 +3632,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3682,9 +3682,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3735,9 +3735,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3751,9 +3751,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3767,9 +3767,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 ---
@@ -3783,9 +3783,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [promhive], verbs: [get] }
 ---
@@ -3799,9 +3799,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3816,9 +3816,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   type: ClusterIP
   selector: 
@@ -3840,9 +3840,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3865,9 +3865,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3889,9 +3889,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   type: ClusterIP
   selector: 
@@ -3914,9 +3914,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3938,9 +3938,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   selector:
     matchLabels: 
@@ -3955,9 +3955,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       automountServiceAccountToken: false
       
@@ -4018,9 +4018,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   replicas: 1
   selector:
@@ -4034,9 +4034,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -4087,9 +4087,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   replicas: 2
   serviceName: promhive-alertmanager-peers
@@ -4105,9 +4105,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -4132,7 +4132,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.9.0
+          image: promhive:0.10.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4209,9 +4209,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   replicas: 3
   serviceName: promhive-nats
@@ -4227,9 +4227,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: nats
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
       annotations:
         # NATS reads its configuration only at the start, so a new limit must restart the pods
         promhive.io/max-file: "8589934592"
@@ -4327,9 +4327,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   replicas: 3
   serviceName: promhive-nodes
@@ -4345,9 +4345,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 3600
@@ -4383,7 +4383,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.9.0
+          image: promhive:0.10.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

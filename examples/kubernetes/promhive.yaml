@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -23,9 +23,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -37,9 +37,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -52,9 +52,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -101,9 +101,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -343,9 +343,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -376,9 +376,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3512,9 +3512,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3537,9 +3537,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3587,9 +3587,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3640,9 +3640,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3656,9 +3656,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3672,9 +3672,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3689,9 +3689,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   type: ClusterIP
   selector: 
@@ -3713,9 +3713,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3738,9 +3738,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   type: ClusterIP
   selector: 
@@ -3763,9 +3763,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3787,9 +3787,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   selector:
     matchLabels: 
@@ -3804,9 +3804,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       automountServiceAccountToken: false
       
@@ -3867,9 +3867,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   replicas: 1
   selector:
@@ -3883,9 +3883,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -3936,9 +3936,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   replicas: 1
   serviceName: promhive-alertmanager-peers
@@ -3954,9 +3954,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -3981,7 +3981,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.9.0
+          image: promhive:0.10.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4054,9 +4054,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.9.0
+    helm.sh/chart: promhive-0.10.0
 spec:
   replicas: 1
   serviceName: promhive-nodes
@@ -4072,9 +4072,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.9.0"
+        app.kubernetes.io/version: "0.10.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.9.0
+        helm.sh/chart: promhive-0.10.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 120
@@ -4100,7 +4100,7 @@ spec:
                     app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.9.0
+          image: promhive:0.10.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

@@ -16,6 +16,7 @@ export const releases = [
   'd97f5c85',
   '6b3aa632',
   'b63434a0',
+  '657faa08',
 ]
 
 /**
