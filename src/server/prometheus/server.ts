@@ -16,6 +16,7 @@ import { listenerMetrics } from '../connection-metrics.ts'
 import { limitThreadCaches } from '../../core/base/memory/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../web/api/prometheus/prometheus-api.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
+import { retentionOf, stateRetention, unlimitedRetention } from '../../storage/retention/stated-retention.ts'
 import { RetentionNotices } from '../storage/retention-notices.ts'
 import { showStorageProblems } from '../storage/storage-notices.ts'
 import { notices } from '../../web/api/prometheus/notifications.ts'
@@ -390,6 +391,8 @@ export class Server {
     member?.hive.membership.configure(sharedChecksumOf(effective, this.#settings))
     setLogLevel(files.config.logLevel || this.#settings.logLevel)
 
+    if (!this.#settings.flags.agent) this.#stateRetention(files)
+
     // True at the start, when the storage has just been opened with these settings
     if (files === before) return
     const { exemplarsMax } = files.config.storage
@@ -398,6 +401,13 @@ export class Server {
     }
     await storage.configure(storageSettings(this.#settings, files))
     this.#retentionNotices?.reloaded()
+  }
+
+  #stateRetention({ config, retention }: Loaded): void {
+    const { dataDirectory, hasHistory } = this.#settings
+    // With a bucket, the retention removes only local blocks that have been uploaded
+    const stated = hasHistory ? unlimitedRetention : retentionOf(config.storage, retention)
+    stateRetention(this.#shared.outside.disk, dataDirectory, stated, this.#logger)
   }
 
   async #followMonitors(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {

@@ -194,7 +194,15 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
         outputDirectory: directory ?? defaultDirectory,
         labels: flags.label.map(readLabelFlag),
       }
-      createBlocksFromOpenMetrics(textFile(file), options, { disk, newUlid, print: io.print, progress: progressOf(io) })
+      const { warnOfRetention } = await import('./retention-warnings.ts')
+      const onOldest = (timeMs: number): void => warnOfRetention(options.outputDirectory, timeMs, io)
+      createBlocksFromOpenMetrics(textFile(file), options, {
+        disk,
+        newUlid,
+        print: io.print,
+        progress: progressOf(io),
+        onOldest,
+      })
       return exitCodes.success
     },
   )

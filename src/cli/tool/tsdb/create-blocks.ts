@@ -18,7 +18,13 @@ import { timeText } from './table.ts'
 export type CreateBlocksOptions = OpenMetricsOptions & Readonly<{ humanReadable: boolean; quiet: boolean }>
 
 /** What the tool needs: a disk, and a new name for each block. */
-export type CreateBlocksIo = Readonly<{ disk: Disk; newUlid(): string; print(line: string): void; progress?: Progress }>
+export type CreateBlocksIo = Readonly<{
+  disk: Disk
+  newUlid(): string
+  print(line: string): void
+  progress?: Progress
+}> &
+  Pick<OpenMetricsDependencies, 'onOldest'>
 
 /** Prints each block. Throws PromhiveError with the message that promtool prints. */
 export function createBlocksFromOpenMetrics(
@@ -34,6 +40,7 @@ export function createBlocksFromOpenMetrics(
     onRead: (samples, series) =>
       progress(() => `read ${samples} samples${series === null ? '' : ` of ${series} series`}`),
     onPass: (startMs) => progress(() => `reading the samples from ${timeText(startMs)} on`),
+    onOldest: (timeMs) => io.onOldest?.(timeMs),
     onBlock({ ulid }) {
       if (options.quiet) return
       const block = BlockReader.open(io.disk, new PageCache(1 << 20), `${options.outputDirectory}/${ulid}`)

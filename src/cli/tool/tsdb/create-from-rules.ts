@@ -14,6 +14,7 @@ import { exitCodes, type ExitCode } from '../check/io.ts'
 import { ruleChecks } from '../../../server/prometheus/rule-checks.ts'
 import { newUlid, progressOf, toolPorts, type ToolIo } from '../tool-io.ts'
 import { createBlocksFromRules, type CreateRulesIo } from './create-rules.ts'
+import { warnOfRetention } from './retention-warnings.ts'
 
 export type CreateFromRulesOptions = Readonly<{
   url: string
@@ -40,6 +41,7 @@ export async function createFromRules(
   const startMs = readNamedTime('start', options.start)
   if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
   const groups = files.flatMap((file) => groupsOf(file, options.features, io))
+  warnOfRetention(options.outputDir, startMs, io)
   const client = new ApiClient(
     { url: options.url, httpConfigFile: options.httpConfigFile, headers: {} },
     toolPorts.http,

@@ -20,6 +20,8 @@ export type OpenMetricsDependencies = BackfillDependencies &
     onRead(samples: number, series: number | null): void
     /** A further pass begins, for the samples from this time on. */
     onPass(startMs: number): void
+    /** Called before the first block is written, unless the text has no samples. */
+    onOldest?(timeMs: number): void
   }>
 
 /** Bytes that are read at a time. A line may be as long. */
@@ -45,7 +47,9 @@ export function backfillOpenMetrics(
   const counts = new Map<number, number>()
   let all: HeldSeries | null = new HeldSeries(options.labels)
   let samples = 0
+  let oldestMs = Infinity
   for (const sample of samplesOf(input)) {
+    oldestMs = Math.min(oldestMs, sample.timeMs)
     const start = Math.floor(sample.timeMs / blockMs) * blockMs
     counts.set(start, (counts.get(start) ?? 0) + 1)
     if (++samples > samplesMax) all = null
@@ -53,6 +57,7 @@ export function backfillOpenMetrics(
     if ((samples & 0xffff) === 0) deps.onRead(samples, all?.series.length ?? null)
   }
 
+  if (samples > 0) deps.onOldest?.(oldestMs)
   if (all !== null) blocks.write(all.series)
   else {
     for (const { from, until } of partsOf(counts, samplesMax)) {

@@ -1,0 +1,100 @@
+// ‹data›/promhive/retention.json: the retention with which a server last ran. Only commands read it, so that they can
+// say beforehand what the server will remove of the samples that they add to its directory.
+import { messageOf } from '../../core/base/errors.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { count, flag, list, object, text } from '../../core/base/shape.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { noRetentionRules } from '../../core/model/retention-rules.ts'
+import type { StorageOptions } from '../../config/storage-config.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
+import type { RetentionRuleData } from '../../../protocols/http/retention-rules.ts'
+
+export type StatedRetention = Readonly<{
+  /** The general retention time; 0 if there is no limit. */
+  timeMs: number
+  hasSizeLimit: boolean
+  rules: readonly RetentionRuleData[]
+  delayMs: number
+}>
+
+/** The time of the oldest sample that a command adds, and the present time. */
+export type Addition = Readonly<{ oldestMs: number; nowMs: number }>
+
+const format: StateFormat<StatedRetention> = {
+  shape: object({
+    timeMs: count,
+    hasSizeLimit: flag,
+    rules: list(object({ match: text, timeMs: count })),
+    delayMs: count,
+  }),
+}
+
+export const unlimitedRetention: StatedRetention = { timeMs: 0, hasSizeLimit: false, ...noRetentionRules }
+
+export function retentionOf(storage: StorageOptions, { rules, delayMs } = noRetentionRules): StatedRetention {
+  const hasSizeLimit = storage.retentionSizeBytes > 0 || storage.retentionPercentage > 0
+  return { timeMs: storage.retentionTimeMs, hasSizeLimit, rules, delayMs }
+}
+
+const pathIn = (dataDirectory: string): string => `${dataDirectory}/promhive/retention.json`
+
+/** Null if no server has run in the directory, or if the file cannot be read. */
+export function readStatedRetention(disk: Disk, dataDirectory: string): StatedRetention | null {
+  const found = ifUsable(() => readState(disk, pathIn(dataDirectory), format))
+  return typeof found === 'string' ? null : found
+}
+
+/** Never throws, because a server must also start on a full disk. */
+export function stateRetention(disk: Disk, dataDirectory: string, retention: StatedRetention, logger: Logger): void {
+  const { timeMs, hasSizeLimit, delayMs } = retention
+  const rules = retention.rules.map((rule) => ({ match: rule.match, timeMs: rule.timeMs }))
+  const stated = { timeMs, hasSizeLimit, rules, delayMs }
+  try {
+    if (JSON.stringify(readStatedRetention(disk, dataDirectory)) !== JSON.stringify(stated))
+      writeState(disk, pathIn(dataDirectory), format, stated)
+  } catch (thrown) {
+    logger.warn({ err: messageOf(thrown) }, 'cannot record the retention: commands that add samples may not warn of it')
+  }
+}
+
+/** What the server of a directory will remove of added samples, in whole sentences. Empty if nothing is known. */
+export function removalWarningsIn(disk: Disk, dataDirectory: string, addition: Addition): string[] {
+  const retention = readStatedRetention(disk, dataDirectory)
+  return retention === null ? [] : removalWarnings(retention, addition)
+}
+
+export function removalWarnings(retention: StatedRetention, { oldestMs, nowMs }: Addition): string[] {
+  const { timeMs, hasSizeLimit, rules, delayMs } = retention
+  const warnings: string[] = []
+  if (timeMs > 0 && oldestMs < nowMs - timeMs)
+    warnings.push(
+      `The server's retention is ${printDuration(timeMs)}, so it removes the samples from before ` +
+        `${dayText(nowMs - timeMs)} without a delay. To keep them, raise the retention first.`,
+    )
+  if (hasSizeLimit)
+    warnings.push(
+      'The server has a size limit. If these samples exceed it, it removes its oldest ones without a delay.',
+    )
+
+  // The general retention removes the samples of a rule with the same time
+  const removing = rules.filter(
+    (rule) => (timeMs === 0 || rule.timeMs < timeMs) && oldestMs < nowMs + delayMs - rule.timeMs,
+  )
+  const when =
+    delayMs === 0 ? 'at once, because their delay is 0s' : `${printDuration(delayMs)} after it has found them`
+  if (removing.length > 0) {
+    const removals = removing.map((rule) => {
+      const series = rule.match !== '' ? rule.match : rules.length > 1 ? 'all other series' : 'all series'
+      return `${series} from before ${dayText(nowMs + delayMs - rule.timeMs)} (kept for ${printDuration(rule.timeMs)})`
+    })
+    warnings.push(
+      `The server's retention rules remove such samples ${when}: ${removals.join('; ')}. ` +
+        'To keep them, put a longer rule first.',
+    )
+  }
+  return warnings
+}
+
+const dayText = (ms: number): string => new Date(ms).toISOString().slice(0, 10)
