@@ -9,7 +9,8 @@
 // save would interrupt the retries of all of them.
 import { compareGroups, Dispatcher } from '../route/dispatcher.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
-import { messageOf } from '../../src/core/base/errors.ts'
+import type { TestResult } from '../../protocols/http/deliveries.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
@@ -31,13 +32,14 @@ import { alertCreated } from '../../src/alerting/alertmanager/events/event-data.
 import { recordedSilences } from '../../src/alerting/alertmanager/events/recorded-silences.ts'
 import type { EventRecorder } from '../../src/alerting/alertmanager/events/recorder.ts'
 import { Decisions } from '../../src/alerting/alertmanager/notifying/decisions.ts'
+import { DeliveryLog } from '../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import type { NotificationRecorder } from '../../src/alerting/alertmanager/notifying/dependencies.ts'
 import { mutingIntervals } from '../../src/alerting/alertmanager/notifying/group-snapshot.ts'
 import type { NotificationMetrics } from '../../src/alerting/alertmanager/notifying/notification-metrics.ts'
 import { Pipeline, type PipelineOptions } from '../../src/alerting/alertmanager/notifying/pipeline.ts'
 import { notifiedAlert } from '../../src/alerting/alertmanager/notifying/integration-notifier.ts'
+import { runReceiverTest, type ReceiverTest } from '../../src/alerting/alertmanager/notifying/receiver-test.ts'
 import type { RunningSends } from '../../src/alerting/alertmanager/notifying/running-sends.ts'
-import type { Receiver } from '../../src/alerting/alertmanager/notification.ts'
 import type { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-group.ts'
 import type { Route } from '../../src/alerting/alertmanager/routing/route.ts'
 import {
@@ -116,7 +118,7 @@ type Running = Readonly<{
   intervals: TimeIntervals
   pipeline: Pipeline
   dispatcher: Dispatcher
-  receivers: readonly Receiver[]
+  receivers: OpenedReceivers['receivers']
 }>
 
 /** The progress of one request with alerts. */
@@ -146,6 +148,7 @@ export class Alertmanager {
   readonly peer: Peer
   readonly store: AlertStore
   readonly decisions = new Decisions()
+  readonly deliveries: DeliveryLog
   readonly startedMs: number
   readonly #startedMonotonicMs: number
   readonly #deps: AlertmanagerDependencies
@@ -173,6 +176,8 @@ export class Alertmanager {
       sleep: (delayMs) => clock.sleep(delayMs),
     }
     this.#deps = deps
+    this.deliveries = new DeliveryLog(clock)
+    deps.metrics.collect(() => this.deliveries.metrics())
     this.#steps = new ClockSteps(clock)
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
     this.peer = deps.peer
@@ -252,6 +257,7 @@ export class Alertmanager {
     const before = this.#running.get(owner)
     if (before === undefined) return
     this.#running.delete(owner)
+    this.deliveries.configure(owner, new Map())
     before.pipeline.leave()
     this.#retire(before)
   }
@@ -301,10 +307,17 @@ export class Alertmanager {
     const before = this.#running.get(owner)
     const inhibitor = new Inhibitor(inhibitRules)
     const intervals = new TimeIntervals(config.timeIntervals)
-    const decisions = this.decisions
+    const { decisions, deliveries } = this
+    deliveries.configure(owner, opened.receivers)
     const shared = { random, logger, log, peer, sends, peerTimeoutMs, decisions, events, externalUrl, mutedInLog }
     const pipeline = new Pipeline(
-      { ...shared, clock: this.#pipelineClock, metrics: notificationMetrics, incidents: this.#deps.incidents },
+      {
+        ...shared,
+        deliveries,
+        clock: this.#pipelineClock,
+        metrics: notificationMetrics,
+        incidents: this.#deps.incidents,
+      },
       {
         inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) },
         intervals,
@@ -326,14 +339,14 @@ export class Alertmanager {
     dispatcher.add(alerts)
     dispatcher.forgetBefore()
     notificationMetrics.configured(opened.receivers)
-    const receivers = [...opened.receivers.values()].flat()
+    const { receivers } = opened
     const parts = { routeLabels: opened.routeLabels, intervals }
     for (const route of tree.all()) this.#partsOfRoute.set(route, parts)
     this.#running.set(owner, { ...parts, config, inhibitor, pipeline, dispatcher, receivers })
     if (owner === null)
       this.#metrics.configured({
         receivers: used.size,
-        integrations: receivers.length,
+        integrations: [...receivers.values()].flat().length,
         inhibitionRules: config.inhibitRules.length,
       })
     if (before !== undefined) this.#retire(before)
@@ -351,7 +364,7 @@ export class Alertmanager {
     const gone = (async () => {
       await dispatcher.stop(sendingMsMax)
       pipeline.cut()
-      await Promise.all(receivers.map((receiver) => receiver.close()))
+      await Promise.all([...receivers.values()].flat().map((receiver) => receiver.close()))
     })().catch((thrown: unknown) => this.#deps.logger.warn({ err: messageOf(thrown) }, 'Closing receivers failed'))
     this.#leaving.add(gone)
     void gone.then(() => this.#leaving.delete(gone))
@@ -495,6 +508,14 @@ export class Alertmanager {
     return (
       await Promise.all(Array.from(this.#running.values(), ({ dispatcher }) => dispatcher.flushNow(key)))
     ).includes(true)
+  }
+  /** Sends a test notification. Rejects with NOT_FOUND if no route uses the receiver. */
+  async testReceiver(owner: ConfigOwner, test: ReceiverTest): Promise<TestResult[]> {
+    const integrations = this.#running.get(owner)?.receivers.get(test.receiver)
+    if (integrations === undefined)
+      throw new PromhiveError('NOT_FOUND', `no route uses a receiver named ${JSON.stringify(test.receiver)}`)
+    const { externalUrl } = this.options
+    return runReceiverTest(test, integrations, { clock: this.#deps.clock, deliveries: this.deliveries, externalUrl })
   }
   /** The labels of the group's route, evaluated for its present alerts. */
   routeLabels(group: AlertGroup): Labels {

@@ -19,7 +19,7 @@ const views = {
   query: ['?g0.expr=node_load1&g0.show_exemplars=1', '?g0.expr=up&g0.tab=explain'],
   explore: ['?search=node_load5', '?metric=node_load1'],
   dashboard: ['?uid=promhive-machine&var-instance=UP&from=now-5m'],
-  notifications: ['', '?view=history', '?view=route'],
+  notifications: ['', '?view=history', '?view=receivers', '?view=route'],
   silences: ['', '?new=1&filter=job="node"'],
   draft: ['?expr=up==0&last=5m'],
   'rule-group': ['?namespace=alerts&name=saved'],

@@ -24,7 +24,7 @@ const views = {
   explore: ['', '?metric=node_cpu_seconds_total&from=now-RANGE&to=now'],
   changes: ['?from=now-RANGE&to=now'],
   dashboard: ['?uid=promhive-machine&var-instance=MACHINE&from=now-RANGE&to=now', '?uid=layout&from=now-RANGE&to=now'],
-  notifications: ['', '?view=history', '?view=route'],
+  notifications: ['', '?view=history', '?view=receivers', '?view=route'],
   'tsdb-status': ['', '?view=series'],
   silences: ['', '?new=1&filter=job="node"'],
   draft: ['?expr=up==0&last=RANGE'],

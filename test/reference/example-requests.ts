@@ -90,6 +90,9 @@ async function alertmanager(ask: Ask): Promise<void> {
   const { groups } = await ask(`GET ${base}/decisions`, { filter: 'alertname="QueueLong"' })
   await ask(`POST ${base}/groups/flush`, { group: groups[0].group })
 
+  await ask(`POST ${base}/receivers/test`, { receiver: 'pager' })
+  await ask(`GET ${base}/deliveries`)
+
   const { fingerprint } = groups[0].decisions[0].alerts[0]
   const body = JSON.stringify({ name: 'ann', note: 'adding workers', duration: '4h' })
   await ask(`POST ${base}/alerts/{fingerprint}/acknowledgement`, { fingerprint }, { headers: asJson, body })

@@ -105,6 +105,8 @@ export interface Receiver {
   /** Index among the receiver's entries of the same kind. */
   readonly index: number
   readonly sendResolved: boolean
+  /** Changes with the integration's settings. Absent if it is not from a configuration. */
+  readonly settingsDigest?: number
   /** Makes one attempt. Never rejects; ends soon after `signal` aborts. */
   send(notification: Notification, signal: Cancellation): Promise<SendResult>
   /** Closes idle connections. Notifications that are being sent complete. */

@@ -41,7 +41,7 @@ export type Parameters = readonly (readonly [string, string])[]
 
 export interface Client {
   get<T>(path: string, parameters?: Parameters): Promise<T>
-  post<T>(path: string, body: unknown): Promise<T>
+  post<T>(path: string, body: unknown, parameters?: Parameters): Promise<T>
   delete(path: string): Promise<void>
 }
 
@@ -185,7 +185,8 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       }
       return response as T
     },
-    post: <T>(path: string, body: unknown) => checkedRequest('POST', path, [], body) as Promise<T>,
+    post: <T>(path: string, body: unknown, parameters: Parameters = []) =>
+      checkedRequest('POST', path, parameters, body) as Promise<T>,
     delete: async (path) => void (await checkedRequest('DELETE', path, [])),
   }
 }

@@ -397,7 +397,7 @@ function ownCommands(program: Command, verb: Verb, group: Group): void {
   verb(
     receiver,
     'test <name...>',
-    'Sends a test notification from this machine with the configuration of a receiver: receiver test team-a severity=page',
+    'Sends a test notification to a receiver, from the server or, with --config.file, from this machine: receiver test team-a severity=page',
     async (session, words, flags: Record<string, unknown>) => {
       const { nodeMail } = await import('../../core/ports/node/mail.ts')
       const [name = '', ...labels] = words
@@ -416,7 +416,7 @@ function ownCommands(program: Command, verb: Verb, group: Group): void {
     .option('--config.file <file>', 'configuration file with the receiver', '')
     .option('--integration <name>', 'test only this integration: slack, or slack[1] for the second one', '')
     .option('--resolved', 'send the notification for a resolved alert', false)
-    .option('--external-url <url>', 'base URL of links', 'http://localhost:9093')
+    .option('--external-url <url>', 'base URL of links, with --config.file', 'http://localhost:9093')
     .addOption(annotation())
 }
 

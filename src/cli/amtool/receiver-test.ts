@@ -1,13 +1,20 @@
-// `receiver test`: sends a notification of an invented alert, with the configuration of the receiver.
-import type { Notification, Receiver, SendResult } from '../../alerting/alertmanager/notification.ts'
+// `receiver test`: sends a notification of an invented alert. With a configuration file, this program sends it.
+// Otherwise the server does, and records the result as the receiver's last delivery.
+import { receiverTestPath, type ReceiverTestResponse, type TestResult } from '../../../protocols/http/deliveries.ts'
 import { openReceivers } from '../../alerting/alertmanager/receivers/open.ts'
 import type { ReceiverDependencies } from '../../alerting/alertmanager/receivers/dependencies.ts'
-import { Cancel } from '../../core/base/cancel.ts'
+import {
+  integrationsToTest,
+  sendWithin,
+  testNotification,
+  testProblem,
+  type TestAlert,
+} from '../../alerting/alertmanager/receivers/test-notification.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { silentLogger } from '../../core/base/logger.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { labelsFromObject } from '../../core/model/labels.ts'
-import { momentOf, zeroMoment } from '../../core/model/moment.ts'
+import { oneLine } from '../tool/terminal-text.ts'
+import { Refusal, type Parameters } from './client.ts'
 import { configurationOf } from './configuration.ts'
 import { pairsOf } from './matchers.ts'
 import { receiverNamed } from './routes.ts'
@@ -34,16 +41,42 @@ export async function testReceiver(
   session: Session,
   deps: Omit<ReceiverDependencies, 'templates' | 'logger'>,
 ): Promise<boolean> {
-  if (test.configFile === '')
-    throw new PromhiveError('BAD_REQUEST', '--config.file is required, because servers do not reveal their passwords')
-  return sendTest(
-    await configurationOf(test.configFile, { ...session, hasServer: false }),
-    name,
-    words,
-    test,
-    session,
-    deps,
-  )
+  if (test.configFile === '') return testByServer(name, words, test, session)
+  const config = await configurationOf(test.configFile, { ...session, hasServer: false })
+  return sendTest(config, name, words, test, session, deps)
+}
+
+async function testByServer(
+  name: string,
+  words: readonly string[],
+  test: ReceiverTest,
+  session: Session,
+): Promise<boolean> {
+  if (!session.hasServer)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      '--config.file is required, or --alertmanager.url to let a server send the test',
+    )
+
+  const { labels, annotations, isResolved } = alertOf(words, test, session)
+  const pairs = (parameter: string, values: TestAlert['labels']): Parameters =>
+    Object.entries(values).map(([key, value]) => [parameter, `${key}=${value}`])
+  const parameters: Parameters = [
+    ['receiver', name],
+    ['integration', test.integration],
+    ['resolved', String(isResolved)],
+    ...pairs('label', labels),
+    ...pairs('annotation', annotations),
+  ]
+
+  try {
+    const { results } = await session.client().post<ReceiverTestResponse>(`/${receiverTestPath}`, undefined, parameters)
+    for (const result of results) print(result, session)
+    return results.every(({ error }) => error === null)
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal) || !thrown.message.endsWith('404 page not found')) throw thrown
+    throw new PromhiveError('BAD_REQUEST', '--config.file is required, because this server cannot send tests')
+  }
 }
 
 /** Like `testReceiver`, for a configuration that is in no file. */
@@ -69,79 +102,27 @@ export async function sendTest(
       }),
     },
   })
-  const chosen = receivers.filter(({ integration, index }) =>
-    ['', integration, `${integration}[${index}]`].includes(test.integration),
-  )
-  if (chosen.length === 0)
-    throw new PromhiveError(
-      'NOT_FOUND',
-      `receiver ${name} has ${receivers.length === 0 ? 'no integrations: it drops all notifications' : `no ${test.integration}`}`,
-    )
+  const chosen = integrationsToTest(name, receivers, test.integration || null)
+  const notification = testNotification(name, alertOf(words, test, session), test.externalUrl, session.nowMs())
   const results = await Promise.all(
-    chosen.map((receiver) =>
-      sendOnce(receiver, notificationOf(name, words, test, session), test.timeoutMs, deps, session),
-    ),
+    chosen.map(async (receiver) => {
+      const error = testProblem(await sendWithin(receiver, notification, test.timeoutMs, deps.clock))
+      await receiver.close()
+      print({ integration: `${receiver.integration}[${receiver.index}]`, error }, session)
+      return error === null
+    }),
   )
   return results.every(Boolean)
 }
 
-async function sendOnce(
-  receiver: Receiver,
-  notification: Notification,
-  timeoutMs: number,
-  { clock }: Pick<ReceiverDependencies, 'clock'>,
-  { io }: TestSession,
-): Promise<boolean> {
-  const signal = new Cancel()
-  const timer = clock.after(timeoutMs, () => signal.cancel())
-  const result = await receiver.send(notification, signal)
-  timer.cancel()
-  await receiver.close()
-  const name = `${receiver.integration}[${receiver.index}]`
-  const problem = problemOf(result)
-  io.print(problem === null ? `${name}: sent` : `${name}: FAILED: ${problem}`)
-  return problem === null
+function print({ integration, error }: TestResult, { io }: TestSession): void {
+  io.print(oneLine(error === null ? `${integration}: sent` : `${integration}: FAILED: ${error}`))
 }
 
-/** A refused message fails the test, although a real notification would get through. */
-function problemOf(result: SendResult): string | null {
-  if (result.kind === 'failed') return result.message
-  return result.fallback?.reason === 'refused' ? `${result.fallback.message} (plain text was sent instead)` : null
-}
-
-function notificationOf(
-  receiver: string,
-  words: readonly string[],
-  test: Omit<ReceiverTest, 'configFile'>,
-  session: TestSession,
-): Notification {
-  const nowMs = session.nowMs()
-  const labels = labelsFromObject({ alertname: 'TestNotification', ...pairsOf(words, session.mode, 'labels') })
-  const annotations = {
-    summary: 'This is a test of the receiver. Nothing is wrong.',
-    ...pairsOf(test.annotation, session.mode, 'annotations'),
-  }
+function alertOf(words: readonly string[], test: Omit<ReceiverTest, 'configFile'>, { mode }: TestSession): TestAlert {
   return {
-    groupKey: `{}:{alertname="TestNotification", test="${nowMs}"}`,
-    receiver,
-    groupLabels: ['alertname', labels[labels.indexOf('alertname') + 1]!],
-    routeLabels: [],
-    alerts: [
-      {
-        status: test.resolved ? 'resolved' : 'firing',
-        labels,
-        annotations: labelsFromObject(annotations),
-        fingerprint: '0000000000000000',
-        generatorUrl: test.externalUrl,
-        startsAt: momentOf(nowMs - 60_000),
-        endsAt: test.resolved ? momentOf(nowMs) : zeroMoment,
-      },
-    ],
-    reason: test.resolved ? 'all alerts resolved' : 'first notification',
-    externalUrl: test.externalUrl,
-    data: {},
-    previousAtMs: null,
-    repeatIntervalMs: Infinity,
-    nowMs,
+    labels: pairsOf(words, mode, 'labels'),
+    annotations: pairsOf(test.annotation, mode, 'annotations'),
+    isResolved: test.resolved,
   }
 }

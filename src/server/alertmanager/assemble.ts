@@ -14,6 +14,7 @@ import { noEventOutputs } from '../../alerting/alertmanager/events/output.ts'
 import { EventRecorder, type RecorderDependencies } from '../../alerting/alertmanager/events/recorder.ts'
 import { loggedSilences } from '../../alerting/alertmanager/logged-silences.ts'
 import { DecisionsFile } from '../../alerting/alertmanager/notifying/decisions-file.ts'
+import { DeliveriesFile } from '../../alerting/alertmanager/notifying/deliveries-file.ts'
 import { NotificationMetrics } from '../../alerting/alertmanager/notifying/notification-metrics.ts'
 import { RunningSends } from '../../alerting/alertmanager/notifying/running-sends.ts'
 import { sharedDecisions } from '../../alerting/alertmanager/notifying/shared-decisions.ts'
@@ -197,6 +198,11 @@ export async function openAlertmanager(
     { disk, path: `${dataDirectory}/decisions.json`, clock, logger, everyMs: flags['data.maintenance-interval'] },
     alertmanager.decisions,
   )
+  const { decisions, deliveries, store } = alertmanager
+  const deliveriesFile = new DeliveriesFile(
+    { disk, path: `${dataDirectory}/deliveries.json`, clock, logger },
+    deliveries,
+  )
   alertmanager.apply(config)
   incidents?.watch({ alerts: () => alertmanager.store.all(), silences: silenceStore })
 
@@ -211,7 +217,7 @@ export async function openAlertmanager(
   // The list has the states that the nodes of a hive share in addition to the alerts
   embeddedPeer?.start(
     durableAlerts!,
-    embedded?.hive ? [silenceStore, log, sends, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [],
+    embedded?.hive ? [silenceStore, log, sends, sharedDecisions(decisions, store), deliveries] : [],
   )
   events?.record(started(alertmanagerVersion, `(promhive ${buildInfo.version})`))
 
@@ -223,6 +229,7 @@ export async function openAlertmanager(
     async close() {
       await alertmanager.stop()
       decisionsFile.close()
+      deliveriesFile.close()
       events?.record(stopped())
       await events?.close()
       await runtime.stop(1_000)

@@ -10,6 +10,7 @@ export function alertmanagerBackend(
   reload: () => Promise<void>,
   notices: AlertmanagerBackend['notices'] = new Map(),
 ): AlertmanagerBackend {
+  const labelsOf = (owner: string) => (owner === '' ? [] : [alertmanager.tenancy.label, owner])
   return {
     matcherMode: alertmanager.options.matcherMode,
     startedMs: alertmanager.startedMs,
@@ -20,16 +21,17 @@ export function alertmanagerBackend(
     get receivers() {
       return alertmanager.config.receivers
     },
-    saved: () =>
-      Array.from(alertmanager.saved, ([owner, config]) => ({
-        owner: owner === '' ? [] : [alertmanager.tenancy.label, owner],
-        config,
-      })),
+    saved: () => Array.from(alertmanager.saved, ([owner, config]) => ({ owner: labelsOf(owner), config })),
     routesOf: (labels) => alertmanager.routesOf(labels),
     silences: alertmanager.silences,
     schedules,
     peer: alertmanager.peer,
     decisions: alertmanager.decisions,
+    deliveries: () =>
+      alertmanager.deliveries
+        .list()
+        .map((one) => ({ ...one, ownerLabels: one.owner === null ? null : labelsOf(one.owner) })),
+    testReceiver: (owner, test) => alertmanager.testReceiver(owner, test),
     alerts: () => alertmanager.alerts(),
     groups: () => alertmanager.groups(),
     flushNow: (key) => alertmanager.flushNow(key),

@@ -5,7 +5,7 @@ import type { ProfilesBackend } from '../../../src/web/api/edge/profiles.ts'
 import type { RpcLimits } from '../../../src/web/api/alertmanager/rpc/calls.ts'
 import { startEdge, type EdgeOptions } from '../../../src/web/api/edge/server.ts'
 import { NotificationMetrics } from '../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
-import type { Notification, Receiver } from '../../../src/alerting/alertmanager/notification.ts'
+import type { Notification, Receiver, SendResult } from '../../../src/alerting/alertmanager/notification.ts'
 import { NotificationStore } from '../../../src/alerting/alertmanager/notification-log.ts'
 import { lonePeer } from '../../../src/alerting/alertmanager/shared-state.ts'
 import { Scheduler } from '../../../src/alerting/alertmanager/schedules/scheduler.ts'
@@ -29,6 +29,8 @@ export type AlertmanagerRig = Readonly<{
   alertmanager: Alertmanager
   schedules: Scheduler
   told: Notification[]
+  /** The results of the next attempts. Further ones succeed. */
+  responses: SendResult[]
   ask: (
     method: string,
     path: string,
@@ -56,11 +58,12 @@ export async function startAlertmanager(
   const random = simulatedRandom(1)
   const state = { clock, logger: silentLogger, metrics, file: null, retentionMs: 432_000_000, maintenanceMs: 900_000 }
   const told: Notification[] = []
+  const responses: SendResult[] = []
   const receiver: Receiver = {
     integration: 'webhook',
     index: 0,
     sendResolved: true,
-    send: async (notification) => (told.push(notification), { kind: 'sent' }),
+    send: async (notification) => (told.push(notification), responses.shift() ?? { kind: 'sent' }),
     close: async () => {},
   }
   const silences = new SilenceStore({ ...state, random, silencesMax: 0, silenceBytesMax: 0, isLabelName: isUtf8Name })
@@ -155,6 +158,7 @@ export async function startAlertmanager(
     alertmanager,
     schedules,
     told,
+    responses,
     async ask(method, path, body, headers = {}) {
       const text =
         body === undefined ? null : typeof body === 'string' || body instanceof Buffer ? body : JSON.stringify(body)

@@ -4,6 +4,7 @@ import { AlertIdentity } from '../../../src/alerting/alertmanager/alerts/alert.t
 import { Inhibitor } from '../../../src/alerting/alertmanager/muting/inhibition.ts'
 import { TimeIntervals } from '../../../src/alerting/alertmanager/muting/time-intervals.ts'
 import { Decisions } from '../../../src/alerting/alertmanager/notifying/decisions.ts'
+import { DeliveryLog } from '../../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import { NotificationMetrics } from '../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
 import { Pipeline } from '../../../src/alerting/alertmanager/notifying/pipeline.ts'
 import { RunningSends } from '../../../src/alerting/alertmanager/notifying/running-sends.ts'
@@ -92,6 +93,7 @@ export function flushRig({
       peerTimeoutMs: 15_000,
       sends,
       decisions,
+      deliveries: new DeliveryLog(clock),
       events,
       ...deps,
     },

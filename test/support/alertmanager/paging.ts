@@ -8,6 +8,7 @@ import type { EventRecorder } from '../../../src/alerting/alertmanager/events/re
 import { Inhibitor } from '../../../src/alerting/alertmanager/muting/inhibition.ts'
 import { TimeIntervals } from '../../../src/alerting/alertmanager/muting/time-intervals.ts'
 import { Decisions } from '../../../src/alerting/alertmanager/notifying/decisions.ts'
+import { DeliveryLog } from '../../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import { NotificationMetrics } from '../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
 import { Pipeline } from '../../../src/alerting/alertmanager/notifying/pipeline.ts'
 import type { Notification, Receiver, SendResult } from '../../../src/alerting/alertmanager/notification.ts'
@@ -131,6 +132,7 @@ export function peer(world: World, options: PeerOptions = {}): TestPeer {
       peer: { position: () => position, settled: Promise.resolve(), members: () => [] },
       peerTimeoutMs: 15_000,
       decisions,
+      deliveries: new DeliveryLog(clock),
       events,
       externalUrl: 'http://am',
       mutedInLog: options.mutedInLog ?? false,

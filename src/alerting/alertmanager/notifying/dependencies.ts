@@ -8,6 +8,7 @@ import type { EventRecorder } from '../events/recorder.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { NotificationLog, Peer } from '../shared-state.ts'
 import type { Decisions } from './decisions.ts'
+import type { DeliveryLog } from './delivery-log.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import type { NotificationMetrics } from './notification-metrics.ts'
 import type { RunningSends } from './running-sends.ts'
@@ -49,6 +50,7 @@ export type PipelineDependencies = Readonly<{
   sends?: RunningSends | undefined
   /** Records why alerts were or were not notified, so that users can look it up. */
   decisions: Decisions
+  deliveries: DeliveryLog
   /** Only in an embedded Alertmanager. */
   incidents?: NotificationRecorder | undefined
   /** Entries of the notification log also name muted alerts. */

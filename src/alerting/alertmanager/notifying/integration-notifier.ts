@@ -233,6 +233,7 @@ export class IntegrationNotifier {
     const { log, peer } = this.#deps
     const { group, receiver, name, attempts } = round
     const entry = log.lookUp(group.key, name)
+    if (entry !== null) this.#noteLoggedDelivery(receiver, entry)
     const unsure = this.#unsure.get(sendKey(group, name))
     const known = notifiedHashes(entry, unsure)
     round.snapshot = forReceiver(latest, known)
@@ -250,6 +251,14 @@ export class IntegrationNotifier {
       isBackup: hasWaitedForTurn && peer.sharesAlerts === true,
     })
     return { decision, entry }
+  }
+
+  /** A failure of this peer is over if another one has delivered since. */
+  #noteLoggedDelivery(receiver: Receiver, { firing, resolved, sentMonotonicMs }: LoggedNotification): void {
+    const { clock, deliveries } = this.#deps
+    // Without `send_resolved`, a resolution is logged although nothing was sent
+    if (firing.length === 0 && (resolved.length === 0 || !receiver.sendResolved)) return
+    deliveries.sentByPeer(receiver, clock.nowMs() - (clock.monotonicMs() - sentMonotonicMs))
   }
 
   /** Handles a decision to send nothing, and returns the outcome of the round. */
@@ -325,15 +334,23 @@ export class IntegrationNotifier {
     assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
     const startedMs = clock.monotonicMs()
     round.startedMs ??= startedMs
+    const delivery = this.#deps.deliveries.begin(receiver)
     const request = this.#send(receiver, notification, endMs)
     // After a whole turn of failed attempts, this peer takes no more leases, so that the next peer can try
     const hasTurn = startedMs - round.startedMs < peerTimeoutMs
     const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
     round.attempts++
+    if (result.kind === 'sent') delivery.succeeded()
+    else if (!this.#wasInterrupted(round, result)) delivery.failed(result.message)
     metrics.requested(receiver, name.groupName, (clock.monotonicMs() - startedMs) / 1000, result.kind === 'failed')
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)
     gate.leave({ passed: result.kind === 'sent' })
     return result
+  }
+
+  /** Whether an attempt has failed because of a reload, a stop or a partition, which says nothing about the receiver. */
+  #wasInterrupted(round: Round, result: Extract<SendResult, { kind: 'failed' }>): boolean {
+    return (this.#ending.isLeaving && result.retry) || this.#hasRejoined(round)
   }
 
   /** Waits before the next attempt if there is time for one. */
@@ -365,7 +382,8 @@ export class IntegrationNotifier {
   }
 
   #giveUp({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
-    const { metrics, logger } = this.#deps
+    const { deliveries, metrics, logger } = this.#deps
+    if (!this.#ending.isLeaving) deliveries.gaveUp(receiver)
     metrics.failed(receiver, name.groupName, this.#ending.isLeaving ? 'contextCanceled' : problem.reason)
     logger.error({ receiver: labelOf(name), aggrGroup: group.key, attempts, err: problem.message }, why)
     return 'failed'

@@ -2,7 +2,10 @@
 // message.
 //
 //   full message ──content refused, or a template fails──▶ plain form ──refused too──▶ the first failure
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
 import { messageOf } from '../../../core/base/errors.ts'
+import { Secret } from '../../../core/base/secret.ts'
 import { toHttpClientOptions } from '../../../core/schema/http-client.ts'
 import { defaultHttpClientOptions } from '../../../core/model/http-options.ts'
 import type { Fallback, Receiver, ReceiverData, SendResult } from '../notification.ts'
@@ -46,6 +49,7 @@ function openOne(
     integration: name,
     index,
     sendResolved: options.send_resolved,
+    settingsDigest: digestOf(options),
     async send(notification, signal) {
       const texts = new Texts(notification, { templates: deps.templates, logger, markup, hasPlainForm })
       const attempt = { notification, texts, plain: null, signal, logger }
@@ -57,6 +61,16 @@ function openOne(
     },
     close: () => client.close(),
   }
+}
+
+/** Includes the secrets, because a new token is the usual repair. */
+function digestOf(options: AnyEntry): number {
+  const text = JSON.stringify(options, function (this: Record<string, unknown>, key, value: unknown) {
+    const original = this[key]
+    if (original instanceof Secret) return original.reveal()
+    return typeof value === 'bigint' ? String(value) : value
+  })
+  return crc32c(utf8Bytes(text))
 }
 
 async function sendOrFallBack(send: Send, attempt: Attempt, markup: Markup): Promise<SendResult> {

@@ -13,6 +13,7 @@ import { acknowledgementRoutes } from './acknowledgement-routes.ts'
 import { alertRoutes } from './alert-routes.ts'
 import { json, problemResponse } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
+import { deliveryRoutes } from './delivery-routes.ts'
 import { explainRoutes } from './explain-routes.ts'
 import { scheduleRoutes } from './schedule-routes.ts'
 import { silenceRoutes } from './silence-routes.ts'
@@ -97,6 +98,7 @@ export function alertmanagerSurface(
       ...acknowledgementRoutes(scopedBackend),
       ...statusRoutes(scopedBackend, options.versionInfo),
       ...explainRoutes(scopedBackend),
+      ...deliveryRoutes(scopedBackend),
     ]),
     ...(options.hostRoutes ?? []),
     ...processRoutes(backend, countedScrapes(metrics, tools.gather)),

@@ -1,16 +1,23 @@
 // The functions of an Alertmanager that API v2 and the other endpoints use.
+import type { TestResult } from '../../../../protocols/http/deliveries.ts'
 import type { ManualTopic } from '../../../../protocols/http/manual-topics.ts'
 import type { Alert } from '../../../alerting/alertmanager/alerts/alert.ts'
 import type { PostedAlert } from '../../../alerting/alertmanager/alerts/posted-alert.ts'
 import type { MatcherMode } from '../../../alerting/alertmanager/matching/matchers.ts'
 import type { Decisions } from '../../../alerting/alertmanager/notifying/decisions.ts'
+import type { IntegrationDeliveries } from '../../../alerting/alertmanager/notifying/delivery-log.ts'
+import type { ReceiverTest } from '../../../alerting/alertmanager/notifying/receiver-test.ts'
 import type { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
 import type { Route } from '../../../alerting/alertmanager/routing/route.ts'
+import type { ConfigOwner } from '../../../alerting/alertmanager/routing/tenancy.ts'
 import type { Schedules } from '../../../alerting/alertmanager/schedules/scheduler.ts'
 import type { Peer, Silences } from '../../../alerting/alertmanager/shared-state.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 
 type ListedReceiver = Readonly<{ name: string; labels: Readonly<Record<string, string>> }>
+
+/** `ownerLabels` is null for the configuration file, and otherwise has the label of the tenant, if any. */
+export type ListedDeliveries = IntegrationDeliveries & Readonly<{ ownerLabels: Labels | null }>
 
 /** The receivers of the configuration file, then the saved ones. */
 export const allReceivers = (backend: AlertmanagerBackend): ListedReceiver[] =>
@@ -35,6 +42,9 @@ export interface AlertmanagerBackend {
   readonly schedules: Schedules
   readonly peer: Peer
   readonly decisions: Pick<Decisions, 'groups'>
+  deliveries(): readonly ListedDeliveries[]
+  /** Sends a test notification. Rejects with NOT_FOUND. */
+  testReceiver(owner: ConfigOwner, test: ReceiverTest): Promise<readonly TestResult[]>
   /** Current problems that the web application shows above every page. */
   readonly notices: ReadonlyMap<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>
   /** All unresolved alerts, in no particular order. */

@@ -5,6 +5,7 @@ import { acknowledgementRoutes } from './acknowledgement-routes.ts'
 import { alertRoutes } from './alert-routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { configRoutes, type SavedRoutesBackend } from './config-routes.ts'
+import { deliveryRoutes, savedReceiverTestRoute } from './delivery-routes.ts'
 import { explainRoutes } from './explain-routes.ts'
 import { problemResponse } from './responses.ts'
 import { scheduleRoutes } from './schedule-routes.ts'
@@ -27,8 +28,10 @@ export function hostHandlers(
       ...acknowledgementRoutes(own),
       ...statusRoutes(own, versionInfo),
       ...explainRoutes(own),
+      ...deliveryRoutes(own),
     ]),
     ...configRoutes(saved),
+    savedReceiverTestRoute(backend),
   ]
   return new Map(
     routes.flatMap((route) =>

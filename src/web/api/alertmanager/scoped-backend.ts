@@ -38,6 +38,8 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
       return [copy]
     })
   const saved = () => backend.saved().filter(({ owner }) => owner.length > 0 && scope.includes(owner))
+  const sharedReceiversInUse = () =>
+    new Set(groups().flatMap(({ route }) => (isSavedRoute(route) ? [] : route.receiver)))
   return {
     matcherMode: backend.matcherMode,
     startedMs: backend.startedMs,
@@ -47,7 +49,7 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
       return restrictedMark + (own.length === 1 ? own[0]!.config.yaml : emptyConfig)
     },
     get receivers() {
-      const used = new Set(groups().flatMap(({ route }) => (isSavedRoute(route) ? [] : route.receiver)))
+      const used = sharedReceiversInUse()
       return backend.receivers.filter(({ name }) => used.has(name))
     },
     saved,
@@ -56,6 +58,15 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     schedules: scopedSchedules(backend.schedules, scope),
     peer: backend.peer,
     decisions: { groups: () => scopedDecisions(backend.decisions.groups(), scope) },
+    deliveries() {
+      const used = sharedReceiversInUse()
+      return backend
+        .deliveries()
+        .filter(({ ownerLabels, receiver }) =>
+          ownerLabels === null ? used.has(receiver) : ownerLabels.length > 0 && scope.includes(ownerLabels),
+        )
+    },
+    testReceiver: closed,
     notices: new Map(),
     alerts: () => [...backend.alerts()].filter(isOwn),
     groups,

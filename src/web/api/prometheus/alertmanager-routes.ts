@@ -2,6 +2,7 @@
 //
 // Mimir's /api/v1/alerts is a tenant's Alertmanager configuration, but Prometheus' is the list of alerts. So clients of
 // Mimir get the base URL /mimir, and also the root if a route prefix has moved Prometheus' API away from there.
+import { receiverTestPath, savedReceiverTestPath } from '../../../../protocols/http/deliveries.ts'
 import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
 import { schedulePath, scheduleSkipPath, schedulesPath } from '../../../../protocols/http/schedules.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -37,7 +38,8 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
       return
     if (right === 'silence' && options.enableSilences) return
     const flag = right === 'silence' ? '--web.enable-silences' : '--web.enable-admin-api'
-    const what = right === 'write' ? 'alerts are sent to' : 'silences are set at'
+    const what =
+      right === 'silence' ? 'silences are set at' : right === 'write' ? 'alerts are sent to' : 'this is done at'
     throw new PromhiveError(
       'UNAVAILABLE',
       `${what} the Alertmanager’s own address; start this server with ${flag} to use this one as well`,
@@ -71,6 +73,8 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
       alsoAtRoot: !options.routePrefix.startsWith('/alertmanager'),
     })),
     forward('/alertmanager', 'POST', '/api/promhive/groups/flush', 'admin'),
+    forward('/alertmanager', 'POST', `/${receiverTestPath}`, 'admin'),
+    { ...forward('/alertmanager', 'POST', `/${savedReceiverTestPath}`, 'configure'), ownBody: false },
     ...['POST', 'DELETE'].map((method) =>
       forward('/alertmanager', method, `/${acknowledgementPath(':fingerprint')}`, 'silence'),
     ),

@@ -1,5 +1,5 @@
 // /notifications of an Alertmanager: alerts in their groups, the next flush of each group, and notifications that were
-// sent, suppressed or lost.
+// sent, suppressed or lost, and the receivers.
 import { BellOff, CircleCheck, X } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
@@ -30,11 +30,13 @@ import { capitalized, countText, matches, type LabelSet } from '../text.ts'
 import { Group, type NextFlush } from './notifications/notification-group.tsx'
 import { History } from './notifications/notification-history.tsx'
 import { RoutingTest } from './notifications/notification-routes.tsx'
+import { Receivers } from './notifications/receivers.tsx'
 import { RoutingTree } from './notifications/routing-tree.tsx'
 
 const views = [
   ['now', 'Alert groups'],
   ['history', 'History'],
+  ['receivers', 'Receivers'],
   ['route', 'Test routing'],
 ] as const
 
@@ -56,6 +58,8 @@ export default function NotificationsPage() {
           <RoutingTest />
           <RoutingTree />
         </>
+      ) : view === 'receivers' ? (
+        <Receivers />
       ) : view === 'history' ? (
         <History known={{ silences, alerts }} />
       ) : (

@@ -33,6 +33,13 @@ const incidentFilters = [
     flag,
   ),
 ]
+const receiverTest = [
+  required('receiver', 'The name of a receiver that a route uses.'),
+  optional('integration', 'Only this integration: `slack`, or `slack[1]` for the second one.'),
+  optional('label', 'A label of the test alert, as `NAME=VALUE`.', listOf(text)),
+  optional('annotation', 'An annotation of the test alert, as `NAME=VALUE`.', listOf(text)),
+  optional('resolved', 'Send the notification for a resolved alert.', flag),
+]
 const incidentId = inPath('id', 'The `id` of a listed incident.')
 const timezone = optional('timezone', 'Such as `Europe/Berlin`. Default: UTC.')
 
@@ -171,6 +178,33 @@ export const alertmanager: ApiTopic = {
       description: 'Notifies without waiting for `group_wait` or `group_interval`.',
       parameters: [required('group', 'The key of the group.')],
       response: bareJson(listOf(alertGroup)),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/deliveries',
+      right: 'read',
+      summary: 'List the last deliveries',
+      description: 'Has each integration of the receivers that routes use. In a hive, it covers all nodes.',
+      response: bareJson(typeNamed('DeliveriesResponse')),
+    },
+    {
+      methods: ['POST'],
+      path: '/alertmanager/api/promhive/receivers/test',
+      right: 'admin',
+      needs: adminApi,
+      summary: 'Test a receiver',
+      description: 'Makes one attempt for each integration. A failed attempt is reported in `error`, with status 200.',
+      parameters: receiverTest,
+      response: bareJson(typeNamed('ReceiverTestResponse')),
+    },
+    {
+      methods: ['POST'],
+      path: '/alertmanager/api/promhive/config/test',
+      right: 'configure',
+      needs: configApi,
+      summary: 'Test a saved receiver',
+      parameters: receiverTest,
+      response: bareJson(typeNamed('ReceiverTestResponse')),
     },
     {
       methods: ['POST'],

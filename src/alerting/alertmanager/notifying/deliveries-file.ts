@@ -1,0 +1,77 @@
+// Saves the delivery log in a JSON file, so that a failing receiver stays known after a restart. An unreadable file is
+// ignored, because the next failed notification makes the record again.
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import { isShortage } from '../../../core/base/file-errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Clock, Timer } from '../../../core/ports/clock.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import type { DeliveryLog, KeptDeliveries } from './delivery-log.ts'
+import { emptyRecord, merged } from './delivery-record.ts'
+
+type Options = Readonly<{ disk: Disk; path: string; clock: Clock; logger: Logger }>
+
+/** How long a change may stay unwritten, and how long if a failure has begun or ended. */
+const delayMs = 60_000
+const urgentDelayMs = 1_000
+
+export class DeliveriesFile {
+  readonly #options: Options
+  readonly #log: DeliveryLog
+  #pending: Readonly<{ timer: Timer; dueMs: number }> | null = null
+  #hasFailed = false
+
+  /** Restores the saved records into `log`. */
+  constructor(options: Options, log: DeliveryLog) {
+    this.#options = options
+    this.#log = log
+    const { disk, path, logger } = options
+    try {
+      if (disk.exists(path)) log.restore(decode(disk.read(path)))
+    } catch (thrown) {
+      if (isShortage(thrown)) throw thrown
+      logger.warn({ file: path, err: messageOf(thrown) }, 'Earlier deliveries of receivers cannot be read')
+    }
+    log.onChange = (isUrgent) => this.#writeWithin(isUrgent ? urgentDelayMs : delayMs)
+  }
+
+  close(): void {
+    this.#log.onChange = () => {}
+    if (this.#pending === null) return
+    this.#pending.timer.cancel()
+    this.#write()
+  }
+
+  #writeWithin(withinMs: number): void {
+    const { clock } = this.#options
+    const dueMs = clock.monotonicMs() + withinMs
+    if (this.#pending !== null && this.#pending.dueMs <= dueMs) return
+
+    this.#pending?.timer.cancel()
+    const timer = clock.after(withinMs, () => {
+      this.#pending = null
+      this.#write()
+      if (this.#hasFailed) this.#writeWithin(delayMs)
+    })
+    this.#pending = { timer, dueMs }
+  }
+
+  #write(): void {
+    const { disk, path, logger } = this.#options
+    try {
+      disk.write(`${path}.new`, utf8Bytes(JSON.stringify(this.#log.kept())))
+      disk.rename(`${path}.new`, path)
+      this.#hasFailed = false
+    } catch (thrown) {
+      if (!this.#hasFailed)
+        logger.warn({ file: path, err: messageOf(thrown) }, 'Deliveries of receivers cannot be written')
+      this.#hasFailed = true
+    }
+  }
+}
+
+/** Throws if the bytes are not a list of records. */
+function decode(bytes: Uint8Array): [string, KeptDeliveries][] {
+  const written = JSON.parse(new TextDecoder().decode(bytes)) as [string, KeptDeliveries][]
+  return written.map(([key, kept]) => [key, { ...kept, record: merged(emptyRecord, kept.record) }])
+}

@@ -1,0 +1,241 @@
+// The last delivery of each integration of a receiver, and whether the integration is failing.
+//
+// The nodes of a hive share the records, because only one of them sends each notification. A message is the JSON text
+// [[‹key›, ‹record›], …], preceded by its length. Peers that do not share them show their successes in the notification
+// log (`sentByPeer`).
+import { encodeDelimited, splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
+import { utf8Bytes } from '../../../core/base/bytes.ts'
+import type { MetricFamily } from '../../../core/base/metrics.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Receiver } from '../notification.ts'
+import type { ConfigOwner } from '../routing/tenancy.ts'
+import type { GossipedState } from '../state-options.ts'
+import {
+  afterChange,
+  afterFailure,
+  afterSuccess,
+  emptyRecord,
+  isFailing,
+  merged,
+  type DeliveryRecord,
+  type Failure,
+  type Success,
+} from './delivery-record.ts'
+
+export type IntegrationDeliveries = Readonly<{
+  owner: ConfigOwner
+  receiver: string
+  /** Such as `slack[0]`. */
+  integration: string
+  lastSuccess: Success | null
+  /** Set if all attempts since the last success or change have failed. */
+  failure: Failure | null
+  /** Whether it has given up a notification, or has failed for five minutes. */
+  isFailing: boolean
+}>
+
+/** Takes the result of one attempt. */
+export type DeliveryAttempt = Readonly<{
+  succeeded(options?: Readonly<{ isTest: boolean }>): void
+  failed(error: string, options?: Readonly<{ hasGivenUp: boolean }>): void
+}>
+
+/** `digest` is that of this node's settings; absent if it has never had the integration. */
+export type KeptDeliveries = Readonly<{ record: DeliveryRecord; digest?: number | null }>
+
+/** An integration of a running configuration. */
+type Configured = Pick<IntegrationDeliveries, 'owner' | 'receiver' | 'integration'> &
+  Readonly<{ key: string; digest: number | null }>
+
+/** Records of integrations that this node does not have are kept for a node whose reload comes later. */
+const unusedMax = 10_000
+const errorLengthMax = 1_000
+
+export class DeliveryLog implements GossipedState {
+  readonly key = 'dlv'
+  broadcast: (data: Uint8Array) => void = () => {}
+  /** Called after each change. @param isUrgent whether a failure has begun, was given up, or has ended. */
+  onChange: (isUrgent: boolean) => void = () => {}
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #kept = new Map<string, KeptDeliveries>()
+  readonly #byOwner = new Map<ConfigOwner, ReadonlyMap<string, Configured>>()
+  /** Also has the integrations of replaced configurations, whose last requests may still be running. */
+  readonly #byReceiver = new WeakMap<Receiver, Configured>()
+  #failedAttempts = 0
+
+  constructor(clock: Pick<Clock, 'nowMs'>) {
+    this.#clock = clock
+  }
+
+  /** The number of failed attempts of this process. */
+  get failedAttempts(): number {
+    return this.#failedAttempts
+  }
+
+  /** The integrations that routes use, in the order of their configurations. */
+  list(): IntegrationDeliveries[] {
+    const nowMs = this.#clock.nowMs()
+    return [...this.#byOwner.values()].flatMap((all) =>
+      Array.from(all.values(), ({ key, owner, receiver, integration }) => {
+        const record = this.#recordOf(key)
+        const { success, failure } = record
+        return {
+          owner,
+          receiver,
+          integration,
+          lastSuccess: success && { atMs: success.atMs, isTest: success.isTest },
+          failure: failure && {
+            sinceMs: failure.sinceMs,
+            atMs: failure.atMs,
+            error: failure.error,
+            hasGivenUp: failure.hasGivenUp,
+          },
+          isFailing: isFailing(record, nowMs),
+        }
+      }),
+    )
+  }
+
+  /** Saved receivers are left out, because their names belong to tenants. */
+  metrics(): MetricFamily[] {
+    const samples = this.list()
+      .filter(({ owner }) => owner === null)
+      .map((one) => ({
+        suffix: '',
+        labels: ['integration', one.integration, 'receiver', one.receiver],
+        value: Number(one.isFailing),
+      }))
+    const help =
+      'Whether an integration of a receiver has given up a notification or has failed for five minutes, and has delivered nothing since.'
+    return [{ name: 'promhive_alertmanager_receiver_failing', help, kind: 'gauge', samples }]
+  }
+
+  /** Sets the receivers of a configuration. Ends the failures of integrations that have changed or are gone. */
+  configure(owner: ConfigOwner, receivers: ReadonlyMap<string, readonly Receiver[]>): void {
+    const all = new Map<string, Configured>()
+    for (const [receiver, integrations] of receivers) {
+      for (const one of integrations) {
+        const integration = `${one.integration}[${one.index}]`
+        const key = JSON.stringify([owner, receiver, integration])
+        const configured = { key, owner, receiver, integration, digest: one.settingsDigest ?? null }
+        all.set(key, configured)
+        this.#byReceiver.set(one, configured)
+        this.#noteSettings(configured)
+      }
+    }
+
+    for (const key of this.#byOwner.get(owner)?.keys() ?? []) if (!all.has(key)) this.#endFailure(key)
+    this.#byOwner.set(owner, all)
+    this.#forgetUnused()
+  }
+
+  #noteSettings({ key, digest }: Configured): void {
+    const before = this.#kept.get(key)?.digest
+    if (before === digest) return
+
+    const record = this.#recordOf(key)
+    this.#kept.set(key, { record, digest })
+    this.onChange(false)
+    // Another node may have had the new settings first, and have failed with them too
+    if (before !== undefined && record.failure?.digest !== digest) this.#endFailure(key)
+  }
+
+  #endFailure(key: string): void {
+    const record = this.#recordOf(key)
+    if (record.failure !== null) this.#publish(key, afterChange(record, this.#clock.nowMs()))
+  }
+
+  #forgetUnused(): void {
+    const used = new Set([...this.#byOwner.values()].flatMap((all) => [...all.keys()]))
+    const unused = [...this.#kept.keys()].filter((key) => !used.has(key))
+    for (const key of unused.slice(0, -unusedMax)) this.#kept.delete(key)
+  }
+
+  /** To be called before an attempt. Its failure is ignored if another attempt succeeds while it runs. */
+  begin(receiver: Receiver): DeliveryAttempt {
+    const clearedOrder = this.#current(receiver)?.record.clearedOrder
+    return {
+      succeeded: ({ isTest } = { isTest: false }) => {
+        const current = this.#current(receiver)
+        if (current === null) return
+        this.#publish(current.key, afterSuccess(current.record, { atMs: this.#clock.nowMs(), isTest }))
+      },
+      failed: (message, { hasGivenUp } = { hasGivenUp: false }) => {
+        this.#failedAttempts++
+        const current = this.#current(receiver)
+        if (current === null || current.record.clearedOrder !== clearedOrder) return
+        const { key, record, digest } = current
+        const error = message.slice(0, errorLengthMax)
+        this.#publish(key, afterFailure(record, { atMs: this.#clock.nowMs(), error, hasGivenUp, digest }))
+      },
+    }
+  }
+
+  /** Notes that a notification was given up. That counts only if nothing was delivered since an attempt failed. */
+  gaveUp(receiver: Receiver): void {
+    const current = this.#current(receiver)
+    if (current === null) return
+    const { key, record } = current
+    if (record.failure === null || record.failure.hasGivenUp) return
+    this.#publish(key, { ...record, failure: { ...record.failure, hasGivenUp: true } })
+  }
+
+  /** Notes a delivery that the notification log shows. It ends a failure that began before it. */
+  sentByPeer(receiver: Receiver, atMs: number): void {
+    const current = this.#current(receiver)
+    if (current === null) return
+    const { key, record } = current
+    if (record.failure !== null && record.failure.sinceMs < atMs)
+      this.#publish(key, afterSuccess(record, { atMs, isTest: false }))
+  }
+
+  /** Null if the integration has been changed or removed. */
+  #current(receiver: Receiver): (Configured & Readonly<{ record: DeliveryRecord }>) | null {
+    const opened = this.#byReceiver.get(receiver)
+    if (opened === undefined) return null
+    const current = this.#byOwner.get(opened.owner)?.get(opened.key)
+    return current?.digest === opened.digest ? { ...opened, record: this.#recordOf(opened.key) } : null
+  }
+
+  #recordOf(key: string): DeliveryRecord {
+    return this.#kept.get(key)?.record ?? emptyRecord
+  }
+
+  #publish(key: string, record: DeliveryRecord): void {
+    this.#store(key, record)
+    this.broadcast(encodeRecords([[key, record]]))
+  }
+
+  #store(key: string, record: DeliveryRecord): void {
+    const before = this.#recordOf(key)
+    if (JSON.stringify(before) === JSON.stringify(record)) return
+    this.#kept.set(key, { ...this.#kept.get(key), record })
+    this.onChange(before.failure?.hasGivenUp !== record.failure?.hasGivenUp)
+  }
+
+  encode(): Uint8Array {
+    const known = [...this.#kept].filter(([, { record }]) => record.failure !== null || record.clearedOrder !== null)
+    return encodeRecords(known.map(([key, { record }]) => [key, record]))
+  }
+
+  merge(data: Uint8Array): void {
+    splitDelimited(data, ({ message }) => {
+      for (const [key, record] of JSON.parse(new TextDecoder().decode(message)) as [string, DeliveryRecord][])
+        this.#store(key, merged(this.#recordOf(key), record))
+    })
+  }
+
+  /** What must outlive the process. */
+  kept(): [string, KeptDeliveries][] {
+    return [...this.#kept]
+  }
+
+  /** To be called before the first `configure`. */
+  restore(kept: Iterable<readonly [string, KeptDeliveries]>): void {
+    for (const [key, one] of kept) this.#kept.set(key, one)
+  }
+}
+
+function encodeRecords(records: readonly (readonly [string, DeliveryRecord])[]): Uint8Array {
+  return encodeDelimited(utf8Bytes(JSON.stringify(records)))
+}

@@ -1,0 +1,85 @@
+// What is known of the deliveries of one integration, and how two nodes' records of it are merged.
+//
+// A failure lasts from the first failed attempt until a success or a change of the integration's settings. Events are
+// compared by `order`, which follows the wall clock, but is always above that of the events which the node knows. So a
+// clock that is wrong or steps back cannot hide an event.
+//
+// A success ends every failure that began before it, even one with later attempts. A node that was cut off, and failed
+// while the others delivered, therefore does not bring its failure into the hive.
+
+export type Success = Readonly<{ atMs: number; isTest: boolean }>
+
+export type Failure = Readonly<{
+  /** The first and the last failed attempt. */
+  sinceMs: number
+  atMs: number
+  /** Has no secret, but may quote any alert of the notification. */
+  error: string
+  /** Whether a notification was given up. */
+  hasGivenUp: boolean
+}>
+
+export type DeliveryRecord = Readonly<{
+  success: (Success & Readonly<{ order: number }>) | null
+  /** `digest` identifies the settings with which the last attempt was made. */
+  failure: (Failure & Readonly<{ firstOrder: number; order: number; digest: number | null }>) | null
+  /** The order of the last success or change. Failures that began until then are over. */
+  clearedOrder: number | null
+}>
+
+export const emptyRecord: DeliveryRecord = { success: null, failure: null, clearedOrder: null }
+
+/** An integration whose attempts have failed for this long is failing, even if it has not given up. */
+export const failingAfterMs = 5 * 60_000
+
+export function isFailing({ failure }: DeliveryRecord, nowMs: number): boolean {
+  return failure !== null && (failure.hasGivenUp || nowMs - failure.sinceMs >= failingAfterMs)
+}
+
+function nextOrder({ failure, clearedOrder }: DeliveryRecord, nowMs: number): number {
+  return Math.max(nowMs, (failure?.order ?? -Infinity) + 1, (clearedOrder ?? -Infinity) + 1)
+}
+
+export function afterSuccess(record: DeliveryRecord, success: Success): DeliveryRecord {
+  const order = nextOrder(record, success.atMs)
+  return { success: { ...success, order }, failure: null, clearedOrder: order }
+}
+
+export function afterChange(record: DeliveryRecord, nowMs: number): DeliveryRecord {
+  return { ...record, failure: null, clearedOrder: nextOrder(record, nowMs) }
+}
+
+export function afterFailure(
+  record: DeliveryRecord,
+  attempt: Omit<Failure, 'sinceMs'> & Readonly<{ digest: number | null }>,
+): DeliveryRecord {
+  const order = nextOrder(record, attempt.atMs)
+  const before = record.failure
+  const failure = {
+    ...attempt,
+    order,
+    firstOrder: before?.firstOrder ?? order,
+    sinceMs: Math.min(before?.sinceMs ?? Infinity, attempt.atMs),
+    hasGivenUp: attempt.hasGivenUp || before?.hasGivenUp === true,
+  }
+  return { ...record, failure }
+}
+
+export function merged(a: DeliveryRecord, b: DeliveryRecord): DeliveryRecord {
+  const success = (b.success?.order ?? -Infinity) > (a.success?.order ?? -Infinity) ? b.success : a.success
+  const clearedOrder = (b.clearedOrder ?? -Infinity) > (a.clearedOrder ?? -Infinity) ? b.clearedOrder : a.clearedOrder
+
+  const failures = [a.failure, b.failure]
+    .filter((failure) => failure !== null)
+    .filter(({ firstOrder }) => firstOrder > (clearedOrder ?? -Infinity))
+  const last = failures.toSorted((x, y) => x.order - y.order).at(-1)
+  if (last === undefined) return { success, failure: null, clearedOrder }
+
+  const failure = {
+    ...last,
+    firstOrder: Math.min(...failures.map(({ firstOrder }) => firstOrder)),
+    sinceMs: Math.min(...failures.map(({ sinceMs }) => sinceMs)),
+    hasGivenUp: failures.some(({ hasGivenUp }) => hasGivenUp),
+  }
+  return { success, failure, clearedOrder }
+}

@@ -1,0 +1,33 @@
+// Tests a receiver of a running configuration, and records the results as deliveries.
+import type { TestResult } from '../../../../protocols/http/deliveries.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Receiver } from '../notification.ts'
+import {
+  integrationsToTest,
+  sendWithin,
+  testNotification,
+  testProblem,
+  type TestAlert,
+} from '../receivers/test-notification.ts'
+import type { DeliveryLog } from './delivery-log.ts'
+
+/** `integration` is `slack` or `slack[1]`; null for all. */
+export type ReceiverTest = Readonly<{ receiver: string; integration: string | null; alert: TestAlert }>
+
+const timeoutMs = 15_000
+
+export function runReceiverTest(
+  { receiver: name, integration: wanted, alert }: ReceiverTest,
+  integrations: readonly Receiver[],
+  { clock, deliveries, externalUrl }: Readonly<{ clock: Clock; deliveries: DeliveryLog; externalUrl: string }>,
+): Promise<TestResult[]> {
+  const notification = testNotification(name, alert, externalUrl, clock.nowMs())
+  const test = async (receiver: Receiver): Promise<TestResult> => {
+    const attempt = deliveries.begin(receiver)
+    const result = await sendWithin(receiver, notification, timeoutMs, clock)
+    if (result.kind === 'sent') attempt.succeeded({ isTest: true })
+    else attempt.failed(result.message, { hasGivenUp: !result.retry })
+    return { integration: `${receiver.integration}[${receiver.index}]`, error: testProblem(result) }
+  }
+  return Promise.all(integrationsToTest(name, integrations, wanted).map(test))
+}

@@ -1,0 +1,71 @@
+// The notification of an invented alert with which a receiver is tested, by a server or by `amtool receiver test`.
+import { Cancel } from '../../../core/base/cancel.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { labelsFromObject } from '../../../core/model/labels.ts'
+import { momentOf, zeroMoment } from '../../../core/model/moment.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Notification, Receiver, SendResult } from '../notification.ts'
+
+export type TestAlert = Readonly<{
+  labels: Readonly<Record<string, string>>
+  annotations: Readonly<Record<string, string>>
+  isResolved: boolean
+}>
+
+/** @param wanted `slack`, or `slack[1]`; null for all. @throws PromhiveError NOT_FOUND if that leaves none. */
+export function integrationsToTest(name: string, all: readonly Receiver[], wanted: string | null): Receiver[] {
+  const chosen = all.filter(({ integration, index }) =>
+    [null, integration, `${integration}[${index}]`].includes(wanted),
+  )
+  if (chosen.length > 0) return chosen
+  const lack = all.length === 0 ? 'no integrations: it drops all notifications' : `no ${wanted}`
+  throw new PromhiveError('NOT_FOUND', `receiver ${name} has ${lack}`)
+}
+
+export function testNotification(receiver: string, alert: TestAlert, externalUrl: string, nowMs: number): Notification {
+  const labels = { alertname: 'TestNotification', ...alert.labels }
+  const annotations = { summary: 'This is a test of the receiver. Nothing is wrong.', ...alert.annotations }
+  return {
+    groupKey: `{}:{alertname="TestNotification", test="${nowMs}"}`,
+    receiver,
+    groupLabels: ['alertname', labels.alertname],
+    routeLabels: [],
+    alerts: [
+      {
+        status: alert.isResolved ? 'resolved' : 'firing',
+        labels: labelsFromObject(labels),
+        annotations: labelsFromObject(annotations),
+        fingerprint: '0000000000000000',
+        generatorUrl: externalUrl,
+        startsAt: momentOf(nowMs - 60_000),
+        endsAt: alert.isResolved ? momentOf(nowMs) : zeroMoment,
+      },
+    ],
+    reason: alert.isResolved ? 'all alerts resolved' : 'first notification',
+    externalUrl,
+    data: {},
+    previousAtMs: null,
+    repeatIntervalMs: Infinity,
+    nowMs,
+  }
+}
+
+/** Makes one attempt, which is aborted after `timeoutMs`. */
+export async function sendWithin(
+  receiver: Receiver,
+  notification: Notification,
+  timeoutMs: number,
+  clock: Clock,
+): Promise<SendResult> {
+  const signal = new Cancel()
+  const timer = clock.after(timeoutMs, () => signal.cancel())
+  const result = await receiver.send(notification, signal)
+  timer.cancel()
+  return result
+}
+
+/** Why a test has failed; null if it has passed. A refused message fails, although a real one would get through. */
+export function testProblem(result: SendResult): string | null {
+  if (result.kind === 'failed') return result.message
+  return result.fallback?.reason === 'refused' ? `${result.fallback.message} (plain text was sent instead)` : null
+}

@@ -1,0 +1,103 @@
+// The last deliveries of receivers, and tests of receivers. Extensions of Promhive: Alertmanager has no such paths.
+//
+// `amtool receiver test --config.file` needs the receiver's secrets. So a test by the server needs the right that can
+// read them: `admin` for the configuration file, and `configure` for a saved configuration.
+import {
+  deliveriesPath,
+  receiverTestPath,
+  savedReceiverTestPath,
+  type DeliveriesResponse,
+  type IntegrationDeliveriesResponse,
+  type ReceiverTestResponse,
+} from '../../../../protocols/http/deliveries.ts'
+import type { ConfigOwner } from '../../../alerting/alertmanager/routing/tenancy.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { labelsToObject } from '../../../core/model/labels.ts'
+import { momentOf } from '../../../core/model/moment.ts'
+import type { ApiResponse } from '../edge/envelope.ts'
+import type { Form } from '../edge/form.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
+import { ownerOf } from '../edge/saved-documents.ts'
+import type { AlertmanagerBackend, ListedDeliveries } from './backend.ts'
+import { apiTime, json } from './responses.ts'
+
+export function deliveryRoutes(backend: AlertmanagerBackend): Route[] {
+  return [
+    {
+      methods: ['GET'],
+      path: `/${deliveriesPath}`,
+      right: 'read',
+      forTenants: true,
+      api: true,
+      handler: ({ scope }) => {
+        const integrations = backend.deliveries().map((one) => deliveriesJson(one, scope !== null))
+        return json({ integrations } satisfies DeliveriesResponse)
+      },
+    },
+    {
+      methods: ['POST'],
+      path: `/${receiverTestPath}`,
+      right: 'admin',
+      api: true,
+      handler: (request) => test(backend, null, request),
+    },
+  ]
+}
+
+/** Only for an embedded Alertmanager, because no other has saved configurations. */
+export function savedReceiverTestRoute(backend: AlertmanagerBackend): Route {
+  return {
+    methods: ['POST'],
+    path: `/${savedReceiverTestPath}`,
+    right: 'configure',
+    forTenants: true,
+    api: true,
+    handler: (request) => test(backend, ownerOf(request), request),
+  }
+}
+
+async function test(backend: AlertmanagerBackend, owner: ConfigOwner, request: ApiRequest): Promise<ApiResponse> {
+  const { form } = request
+  const receiver = form.first('receiver')
+  if (receiver === '') throw new PromhiveError('BAD_REQUEST', 'receiver is required')
+  request.audited['receiver'] = receiver
+
+  const alert = {
+    labels: pairsOf(form, 'label'),
+    annotations: pairsOf(form, 'annotation'),
+    isResolved: form.first('resolved') === 'true',
+  }
+  const results = await backend.testReceiver(owner, { receiver, integration: form.first('integration') || null, alert })
+  return json({ results } satisfies ReceiverTestResponse)
+}
+
+function pairsOf(form: Form, parameter: string): Record<string, string> {
+  return Object.fromEntries(
+    form.all(parameter).map((pair) => {
+      const at = pair.indexOf('=')
+      if (at < 1) throw new PromhiveError('BAD_REQUEST', `${parameter} must be NAME=VALUE, got ${JSON.stringify(pair)}`)
+      return [pair.slice(0, at), pair.slice(at + 1)]
+    }),
+  )
+}
+
+function deliveriesJson(
+  { ownerLabels, receiver, integration, lastSuccess, failure, isFailing }: ListedDeliveries,
+  isForTenant: boolean,
+): IntegrationDeliveriesResponse {
+  const timeOf = (ms: number): string => apiTime(momentOf(Math.round(ms)))
+  const showsError = !isForTenant || ownerLabels !== null
+  return {
+    receiver,
+    integration,
+    ...(ownerLabels !== null && { owner: labelsToObject(ownerLabels) }),
+    lastSuccess: lastSuccess && { at: timeOf(lastSuccess.atMs), isTest: lastSuccess.isTest },
+    failure: failure && {
+      since: timeOf(failure.sinceMs),
+      lastAt: timeOf(failure.atMs),
+      ...(showsError && { error: failure.error }),
+      hasGivenUp: failure.hasGivenUp,
+    },
+    isFailing,
+  }
+}

@@ -1,0 +1,117 @@
+// The receivers of an Alertmanager, each with the last delivery of its integrations and a button that sends a test.
+import { BellOff, Send } from 'lucide'
+import { useState } from 'preact/hooks'
+import {
+  deliveriesPath,
+  receiverTestPath,
+  savedReceiverTestPath,
+  type DeliveriesResponse,
+  type IntegrationDeliveriesResponse as Integration,
+  type ReceiverTestResponse,
+} from '../../../../../protocols/http/deliveries.ts'
+import { Button } from '../../design/button.tsx'
+import { Empty } from '../../design/empty.tsx'
+import { List } from '../../design/list.tsx'
+import { State } from '../../design/state.tsx'
+import { serves } from '../../navigation/address.ts'
+import { integrationText } from '../../parts/decisions.tsx'
+import { SwitchedOff } from '../../parts/switched-off.tsx'
+import { messageOf } from '../../server/api.ts'
+import { may, tenantHeader, tenantsWith } from '../../server/caller.ts'
+import { exchange } from '../../server/changes.ts'
+import { editsRoutes, takesOrders, useFlags } from '../../server/flags.ts'
+import { useApi } from '../../server/load.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
+import { sinceText } from '../../text.ts'
+import styles from './notifications.module.css'
+
+export function Receivers() {
+  const { answer, again } = useApi<DeliveriesResponse>(alertmanagerPath(deliveriesPath), {}, 10_000)
+  const receivers = Map.groupBy(answer?.data.integrations ?? [], (one) => JSON.stringify([one.owner, one.receiver]))
+  if (answer === null) return null
+  if (receivers.size === 0)
+    return (
+      <Empty icon={BellOff} title="No receivers">
+        No route leads to a receiver with an integration, such as a webhook.
+      </Empty>
+    )
+  return (
+    <>
+      <List>
+        {Array.from(receivers, ([key, integrations]) => (
+          <Receiver key={key} integrations={integrations} onTested={again} />
+        ))}
+      </List>
+      {serves !== 'alertmanager' && <SwitchedOff feature="Testing receivers" />}
+    </>
+  )
+}
+
+type Outcome = Readonly<{ kind: 'good' | 'bad' | 'waiting'; text: string }>
+
+function Receiver({ integrations, onTested }: Readonly<{ integrations: Integration[]; onTested: () => void }>) {
+  const { receiver, owner } = integrations[0]!
+  const [tenant = ''] = Object.values(owner ?? {})
+  const flags = useFlags()
+  const mayTestFile = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
+  const mayTestSaved = editsRoutes(flags) && (tenantsWith('configure')?.includes(tenant) ?? true)
+  const [outcome, setOutcome] = useState<Outcome | null>(null)
+
+  const test = (): void => {
+    const path = alertmanagerPath(owner === undefined ? receiverTestPath : savedReceiverTestPath)
+    setOutcome({ kind: 'waiting', text: 'Sending…' })
+    exchange('POST', `${path}?${new URLSearchParams({ receiver }).toString()}`, null, tenantHeader(tenant))
+      .then((text) => setOutcome(outcomeOf(JSON.parse(text) as ReceiverTestResponse)))
+      .catch((thrown: unknown) => setOutcome({ kind: 'bad', text: messageOf(thrown) }))
+      .finally(onTested)
+  }
+
+  return (
+    <li class={styles.receiver} data-state={integrations.some(({ isFailing }) => isFailing) ? 'bad' : undefined}>
+      <header>
+        <span>
+          <b>{receiver}</b> {owner !== undefined && <small>{tenant === '' ? 'saved' : `saved by ${tenant}`}</small>}
+        </span>
+        {(owner === undefined ? mayTestFile : mayTestSaved) && (
+          <Button isSmall icon={Send} disabled={outcome?.kind === 'waiting'} onClick={test}>
+            Send a test
+          </Button>
+        )}
+      </header>
+      {integrations.map((one) => (
+        <LastDelivery key={one.integration} {...one} />
+      ))}
+      <div role="status">{outcome !== null && <State of={outcome.kind}>{outcome.text}</State>}</div>
+    </li>
+  )
+}
+
+function outcomeOf({ results }: ReceiverTestResponse): Outcome {
+  const errors = results.flatMap(({ integration, error }) =>
+    error === null ? [] : `${integrationText(integration)}: ${error}`,
+  )
+  return errors.length === 0
+    ? { kind: 'good', text: 'The test was sent.' }
+    : { kind: 'bad', text: `The test has failed. ${errors.join('; ')}` }
+}
+
+function LastDelivery({ integration, lastSuccess, failure, isFailing }: Integration) {
+  const delivered =
+    lastSuccess === null
+      ? 'No delivery on record'
+      : `Last delivered ${lastSuccess.isTest ? 'a test ' : ''}${sinceText(lastSuccess.at)}`
+  return (
+    <div class={styles.delivery}>
+      <code>{integrationText(integration)}</code>
+      {failure === null ? (
+        <State of={lastSuccess === null ? 'off' : 'good'}>{delivered}</State>
+      ) : (
+        <div>
+          <State of={isFailing ? 'bad' : 'warning'}>Failing since {sinceText(failure.since)}</State>
+          {failure.error !== undefined && <p>{failure.error}</p>}
+          <small>{delivered}</small>
+        </div>
+      )}
+    </div>
+  )
+}

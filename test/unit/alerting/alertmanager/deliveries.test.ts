@@ -1,0 +1,153 @@
+import { expect, test } from 'vitest'
+import type { Receiver } from '../../../../src/alerting/alertmanager/notification.ts'
+import { DeliveriesFile } from '../../../../src/alerting/alertmanager/notifying/deliveries-file.ts'
+import { DeliveryLog } from '../../../../src/alerting/alertmanager/notifying/delivery-log.ts'
+import { openReceivers } from '../../../../src/alerting/alertmanager/receivers/open.ts'
+import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
+import { utf8Bytes } from '../../../../src/core/base/bytes.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { seededRng } from '../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { startAlertmanager } from '../../../support/alertmanager/alertmanager.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
+
+const yamlOf = (token: string) => `
+route: { receiver: team, group_wait: 1s, group_interval: 1m }
+receivers:
+  - name: team
+    webhook_configs: [{ url: 'http://127.0.0.1:1/', http_config: { authorization: { credentials: ${token} } } }]`
+
+function webhook(token: string): Receiver {
+  const deps = { logger: silentLogger, http: { client: () => ({}) } }
+  return openReceivers(parseAlertmanagerConfig(yamlOf(token), 'am.yml').config.receivers[0], deps)[0]
+}
+
+function node(clock = new VirtualClock(1e12), disk = simulatedDisk(seededRng(1)), token = 'old') {
+  const log = new DeliveryLog(clock)
+  const file = new DeliveriesFile({ disk, path: '/deliveries.json', clock, logger: silentLogger }, log)
+  const reload = (next: string) => {
+    const receiver = webhook(next)
+    log.configure(null, new Map([['team', [receiver]]]))
+    return receiver
+  }
+  const receiver = reload(token)
+  const refuse = (one = receiver) => log.begin(one).failed('401', { hasGivenUp: true })
+  return { clock, disk, log, file, receiver, reload, refuse, state: () => log.list()[0] }
+}
+
+const exchange = (a, b) => (a.log.merge(b.log.encode()), b.log.merge(a.log.encode()))
+
+test('an integration is failing after five minutes of failures, until a success', async () => {
+  const { clock, log, receiver, state } = node()
+  log.begin(receiver).failed('503')
+  await clock.advance(299_000)
+  log.begin(receiver).failed('502')
+  expect(state()).toMatchObject({ isFailing: false, failure: { sinceMs: 1e12, error: '502', hasGivenUp: false } })
+
+  await clock.advance(1_000)
+  expect(log.metrics()[0].samples).toMatchObject([
+    { labels: ['integration', 'webhook[0]', 'receiver', 'team'], value: 1 },
+  ])
+  log.begin(receiver).succeeded()
+  expect(state()).toMatchObject({ isFailing: false, failure: null, lastSuccess: { atMs: 1e12 + 300_000 } })
+  expect(log.failedAttempts).toBe(2)
+})
+
+test('an attempt that times out after another one has succeeded is no failure', () => {
+  const { log, receiver, state } = node()
+  const slow = log.begin(receiver)
+  log.begin(receiver).succeeded()
+  slow.failed('timeout')
+  log.gaveUp(receiver)
+  expect(state().failure).toBeNull()
+})
+
+test('a reload ends a failure only if the integration has changed, and late results of the old one do not count', () => {
+  const { reload, refuse, state } = node()
+  refuse()
+  reload('old')
+  expect(state().isFailing).toBe(true)
+  reload('new')
+  refuse()
+  expect(state().failure).toBeNull()
+})
+
+test('a failure outlasts a crash, unless the token was changed meanwhile', async () => {
+  const { clock, disk, refuse } = node()
+  refuse()
+  await clock.advance(1_000)
+  expect(node(clock, disk).state()).toMatchObject({ isFailing: true, failure: { sinceMs: 1e12 } })
+  expect(node(clock, disk, 'new').state().failure).toBeNull()
+})
+
+test.each(['', '{}', '[1]', '[["a", {}]]'])('the file %j is ignored', (text) => {
+  const disk = simulatedDisk(seededRng(1))
+  disk.write('/deliveries.json', utf8Bytes(text))
+  expect(node(undefined, disk).state()).toMatchObject({ lastSuccess: null, failure: null })
+})
+
+test('a success on a node whose clock is behind ends the failure of another', () => {
+  const [a, b] = [node(), node(new VirtualClock(1e12 - 3_600_000))]
+  a.refuse()
+  exchange(a, b)
+  expect(b.state().isFailing).toBe(true)
+  b.log.begin(b.receiver).succeeded({ isTest: true })
+  exchange(a, b)
+  expect(a.state()).toMatchObject({ failure: null, lastSuccess: { isTest: true } })
+
+  b.refuse()
+  exchange(a, b)
+  expect(a.state().isFailing).toBe(true)
+})
+
+test('a node that was cut off does not bring its failure to a hive that has delivered', async () => {
+  const clock = new VirtualClock(1e12)
+  const [cutOff, other] = [node(clock), node(clock)]
+  cutOff.refuse()
+  await clock.advance(15_000)
+  other.log.begin(other.receiver).succeeded()
+  await clock.advance(600_000)
+  cutOff.refuse()
+  exchange(cutOff, other)
+  expect([cutOff.state().failure, other.state().failure]).toEqual([null, null])
+})
+
+test('a node that gets new settings late does not end a failure that they have caused on another node', () => {
+  const [first, late] = [node(), node()]
+  first.refuse(first.reload('new'))
+  exchange(first, late)
+  late.reload('new')
+  exchange(first, late)
+  expect([first.state().isFailing, late.state().isFailing]).toEqual([true, true])
+})
+
+test('a refused notification shows in the API until a test succeeds', async () => {
+  const rig = await startAlertmanager(yamlOf('old'))
+  const listed = async () => (await rig.ask('GET', '/api/promhive/deliveries')).body.integrations
+  const sendTest = (query: string) => rig.ask('POST', `/api/promhive/receivers/test?${query}`)
+  try {
+    rig.responses.push({ kind: 'failed', retry: false, reason: 'authError', message: 'status 401' })
+    await rig.ask('POST', '/api/v2/alerts', [{ labels: { alertname: 'Down' } }])
+    await rig.clock.advance(2_000)
+    expect(await listed()).toMatchObject([{ receiver: 'team', isFailing: true, failure: { error: 'status 401' } }])
+
+    expect((await sendTest('receiver=nobody')).status).toBe(404)
+    expect((await sendTest('receiver=team&label=oops')).status).toBe(400)
+    const { body } = await sendTest('receiver=team&label=severity%3Dpage')
+    expect(body).toEqual({ results: [{ integration: 'webhook[0]', error: null }] })
+    expect(rig.told.at(-1).alerts[0].labels).toEqual(['alertname', 'TestNotification', 'severity', 'page'])
+    expect(await listed()).toMatchObject([{ isFailing: false, failure: null, lastSuccess: { isTest: true } }])
+  } finally {
+    await rig.close()
+  }
+})
+
+test('an earlier delivery of a group does not end its failure, but a later one by a peer does', async () => {
+  const { clock, log, receiver, refuse, state } = node()
+  refuse()
+  log.sentByPeer(receiver, clock.nowMs() - 1)
+  expect(state().isFailing).toBe(true)
+  await clock.advance(15_000)
+  log.sentByPeer(receiver, clock.nowMs())
+  expect(state().failure).toBeNull()
+})
