@@ -21,6 +21,7 @@ import {
   areSelectorsChecked,
   exactName,
   needOf,
+  reportsOnlyVanished,
   selectorNeeds,
   unmet,
   vanishedMetricsName,
@@ -104,7 +105,7 @@ export class SelectorChecks {
       const recorders = this.#recorders.get(exactName(matchers))
       const isRecorded = recorders !== undefined && (ownerKey === '' || recorders.has('') || recorders.has(ownerKey))
       const finding = checks!.watches.get(matchersKey(matchers))!.finding(sampleMs - reachMs - lookbackMs, isRecorded)
-      return finding?.vanished === undefined && readsRemote() ? null : finding
+      return finding?.vanished === undefined && (readsRemote() || reportsOnlyVanished(rule)) ? null : finding
     })
     return [...new Map(findings.map((finding) => [finding.selector, finding])).values()]
   }

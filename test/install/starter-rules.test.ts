@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
+import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 import { skipReason } from './skip-reason.ts'
@@ -51,7 +51,11 @@ const runbooks = {
   SitesNotProbed: '/manual?page=runbook-targets#sites-are-not-probed',
   MetricVanished: '/manual?page=runbook-server#a-metric-has-vanished',
 }
-const otherAnnotations = { CertificateExpiresSoon: { promhive_check_selectors: 'false' } }
+const otherAnnotations = {
+  CertificateExpiresSoon: { promhive_check_selectors: 'false' },
+  SiteDown: { promhive_check_selectors: 'vanished' },
+  SitesNotProbed: { promhive_check_selectors: 'vanished' },
+}
 const missing = skipReason('promtool')
 
 it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
@@ -128,6 +132,46 @@ it('the alert for a vanished metric names it and its rule, and outlasts a restar
     encoding: 'utf8',
   })
   expect(status, stdout + stderr).toBe(0)
+})
+
+it('the heartbeat stops with the receiver, a stale push pages, and a failing receiver does not page twice', () => {
+  const { path, remove } = temporaryDirectory()
+  onTestFinished(remove)
+  const found = [{ job: 'pushgateway', address: '127.0.0.1:9091' }]
+  writeFileSync(join(path, 'machines.yml'), machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'backtest', found))
+  writeFileSync(join(path, 'heartbeat.yml'), heartbeatRules)
+
+  const failing = (receiver, integration) =>
+    `promhive_alertmanager_receiver_failing{receiver="${receiver}", integration="${integration}"}`
+  const failures = 'alertmanager_notifications_failed_total{integration="slack", reason="clientError"}'
+  const blindSpot = 'ALERTS{alertname="BlindSpot", kind="failing-receiver", alertstate="firing", test="input"}'
+  /** The input, an alert, and whether it fires at some minutes. */
+  const expectations = [
+    [{}, 'Watchdog', { 1: true }],
+    [{ [failing('team', 'slack[0]')]: '0 1 1 0' }, 'Watchdog', { 0: true, 2: false, 3: true }],
+    [{ [failing('team', 'slack[0]')]: '1 1', [failing('team', 'email[0]')]: '0 1' }, 'Watchdog', { 0: true, 1: false }],
+    [{ [failing('heartbeat', 'webhook[0]')]: '1 1' }, 'Watchdog', { 1: true }],
+    [{ 'push_time_seconds{job="backup"}': '-89700+0x10' }, 'PushIsStale', { 4: false, 6: true }],
+    [{ [failures]: '0+1x30' }, 'NotificationsFailing', { 25: true }],
+    [{ [failures]: '0 1+0x30' }, 'NotificationsFailing', { 10: false, 25: false }],
+    [
+      { [failures]: '0+1x30 30+0x30', [blindSpot]: '_x5 1+0x25 stale' },
+      'NotificationsFailing',
+      { 25: false, 39: false },
+    ],
+  ]
+  const tests = expectations.map(([series, alertname, fires]) => ({
+    interval: '1m',
+    input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
+    promql_expr_test: Object.entries(fires).map(([minute, isFiring]) => ({
+      eval_time: `${minute}m`,
+      expr: `count(ALERTS{alertname="${alertname}", alertstate="firing"})`,
+      exp_samples: isFiring ? [{ labels: '{}', value: 1 }] : [],
+    })),
+  }))
+  writeFileSync(join(path, 'test.yml'), JSON.stringify({ rule_files: ['machines.yml', 'heartbeat.yml'], tests }))
+  const run = spawnSync(node, [program, 'tool', 'test', 'rules', 'test.yml'], { cwd: path, encoding: 'utf8' })
+  expect(run.status, run.stdout + run.stderr).toBe(0)
 })
 
 it.skipIf(missing)(`a disk is as full as df says ${missing}`, () => {

@@ -22,8 +22,12 @@ export function alertsPage(): Files {
 
     '## Alerts of init',
     paragraph(`\`promhive init\` writes these rules, and you may edit them. They are shown with the defaults of
-      \`--disk-threshold\` and \`--down-after\`. \`Watchdog\` needs \`--heartbeat\`.`),
-    ...[machineRules(thresholds, ''), siteRules(thresholds), heartbeatRules].flatMap(describeFile),
+      \`--disk-threshold\` and \`--down-after\`. \`Watchdog\` needs \`--heartbeat\`, and \`PushIsStale\` a Pushgateway.`),
+    ...[
+      machineRules(thresholds, '', [{ job: 'pushgateway', address: '' }]),
+      siteRules(thresholds),
+      heartbeatRules,
+    ].flatMap(describeFile),
 
     '## Alerts of a hive',
     '[`examples/hive-rules.yml`](../../examples/hive-rules.yml) has these rules, for a hive that runs NATS itself.',

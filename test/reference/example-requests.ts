@@ -91,6 +91,7 @@ async function alertmanager(ask: Ask): Promise<void> {
   await ask(`POST ${base}/groups/flush`, { group: groups[0].group })
 
   await ask(`POST ${base}/receivers/test`, { receiver: 'pager' })
+  await ask(`POST ${base}/config/test`, { receiver: 'chat' }, { status: 404 })
   await ask(`GET ${base}/deliveries`)
 
   const { fingerprint } = groups[0].decisions[0].alerts[0]

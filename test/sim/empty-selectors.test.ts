@@ -126,6 +126,7 @@ describe('a lone server', { timeout: 120_000 }, () => {
       Alerts: 'ALERTS{alertname="Fine"}',
     })
     rules.rules.push({ alert: 'Off', expr: 'nothing', annotations: { promhive_check_selectors: 'false' } })
+    rules.rules.push({ alert: 'Later', expr: 'nothing', annotations: { promhive_check_selectors: 'vanished' } })
     const page = 'load_average 1\ndisks{state="active"} 2\ndisks{state="spare"} 0'
     const site = new Installation({ h: page }, [rules])
     await site.pass(5)

@@ -98,7 +98,7 @@ route:
   #     receiver: pager
 
 receivers:
-${heartbeatUrl === null ? '' : heartbeatReceiver(heartbeatUrl)}  - name: ${receiverName}
+${heartbeatUrl === null ? '' : heartbeatReceiver(heartbeatUrl)}  - name: ${receiverName}${heartbeatUrl === null ? '' : ' # rules/heartbeat.yml has this name too'}
 ${(destinations.length === 0 ? example : sections).join('\n')}
 `
 }

@@ -4,6 +4,7 @@ import { manualLink } from '../../../protocols/http/manual.ts'
 import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
+import { receiverName } from './alertmanager-file.ts'
 import { knownExporters, type Exporter } from './exporters.ts'
 import { sitesJob } from './prometheus-file.ts'
 
@@ -13,6 +14,18 @@ export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number }>
 const runbook = (target: string): string => `'{{ $externalURL }}/${manualLink(target)}'`
 
 const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
+
+/** A Pushgateway keeps the metrics of a job that has stopped, so only their age shows it. */
+const stalePushRule = `
+      - alert: PushIsStale
+        expr: time() - push_time_seconds > 25 * 3600 # suits daily jobs; select others by their label "job"
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} has not pushed its metrics for more than a day'
+          ${checkAnnotation}: 'false' # no warning before the first push
+          runbook_url: ${runbook('runbook-targets#a-push-is-stale')}
+`
 
 export function machineRules(
   { diskPercent, downAfterMs }: Thresholds,
@@ -39,6 +52,7 @@ export function machineRules(
           runbook_url: ${runbook('runbook-targets#a-service-is-down')}
 `,
     )
+  const pushRule = found.some(({ job }) => job === 'pushgateway') ? stalePushRule : ''
   return `# Alerting rules. An alert fires when its expression has had a result for the time in "for".
 # To see what a change would have done over the last week: ${backtestCommand} FILE --last=7d
 
@@ -99,9 +113,21 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped'
           runbook_url: ${runbook('runbook-targets#a-target-is-down')}
-${serviceRules.join('')}
+${serviceRules.join('')}${pushRule}
   - name: monitoring
     rules:
+      - alert: NotificationsFailing
+        # BlindSpot reports a receiver that delivers nothing. This rule is for one that fails now and then
+        expr: >-
+          sum by (integration) (increase(alertmanager_notifications_failed_total{reason!="contextCanceled"}[10m])) > 0
+          unless on () ALERTS{alertname="BlindSpot", kind="failing-receiver", alertstate="firing"}
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Notifications by {{ $labels.integration }} keep failing: the page Notifications says why'
+          runbook_url: ${runbook('runbook-server#notifications-are-failing')}
+
       - alert: ConfigReloadFailed
         expr: prometheus_config_last_reload_successful == 0 or alertmanager_config_last_reload_successful == 0
         for: 10m
@@ -132,13 +158,14 @@ ${serviceRules.join('')}
 `
 }
 
-export const heartbeatRules = `# This alert always fires. alertmanager.yml sends it to a service that notifies you when it stops arriving.
+export const heartbeatRules = `# This alert fires while alerting works. alertmanager.yml sends it to a service that notifies you when it stops arriving.
 
 groups:
   - name: heartbeat
     rules:
       - alert: Watchdog
-        expr: vector(1)
+        # It stops while all integrations of your receiver are failing, because no alert could report that
+        expr: vector(1) unless on () min by (receiver) (promhive_alertmanager_receiver_failing{receiver="${receiverName}"}) == 1
         labels:
           severity: none
         annotations:
@@ -161,6 +188,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} is down: {{ if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}'
+          ${checkAnnotation}: vanished # no warning while there is no site
           runbook_url: ${runbook('runbook-targets#a-site-is-down')}
 
       - alert: CertificateExpiresSoon
@@ -180,6 +208,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The blackbox exporter cannot be scraped, so web sites are not checked'
+          ${checkAnnotation}: vanished
           runbook_url: ${runbook('runbook-targets#sites-are-not-probed')}
 `
 }

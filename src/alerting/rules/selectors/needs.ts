@@ -20,11 +20,18 @@ export const vanishedMetricsName = 'promhive_rule_metric_vanished'
 export const usuallyEmpty: ReadonlySet<string> = new Set(['ALERTS', 'ALERTS_FOR_STATE', vanishedMetricsName])
 const nothing: SeriesNeed = { kind: 'all', parts: [] }
 
-/** With the value "false", this annotation says that the metrics of an alerting rule may be missing. */
+/**
+ * With the value "false", this annotation says that the metrics of an alerting rule may be missing. With "vanished",
+ * they may be missing unless they have vanished from targets that are still up.
+ */
 export const checkAnnotation = 'promhive_check_selectors'
 
 export function areSelectorsChecked(rule: RuleOptions): boolean {
   return rule.kind === 'record' || labelValue(rule.annotations, checkAnnotation) !== 'false'
+}
+
+export function reportsOnlyVanished(rule: RuleOptions): boolean {
+  return rule.kind !== 'record' && labelValue(rule.annotations, checkAnnotation) === 'vanished'
 }
 
 /** @param reachMs how far the enclosing expressions reach into the past. */
