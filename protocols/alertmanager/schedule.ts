@@ -46,12 +46,15 @@ const commentShape = object({
   createdAtMs: count,
 })
 
+/** A matcher that no alert passes. */
+export const markerOf = (scheduleId: string): Matcher => equals('promhive_schedule', scheduleId)
+
 export function recordOf(schedule: Schedule): Silence {
   const { id, matchers, createdBy, annotations, cron, durationMs, timezone, comment, createdAtMs } = schedule
   const days = { firstDay: schedule.firstDay ?? undefined, lastDay: schedule.lastDay ?? undefined }
   return {
     id,
-    matcherSets: [[...matchers, equals('promhive_schedule', id)]],
+    matcherSets: [[...matchers, markerOf(id)]],
     startsAtMs: longAgoMs,
     endsAtMs: longAgoMs,
     updatedAtMs: createdAtMs,
@@ -61,10 +64,19 @@ export function recordOf(schedule: Schedule): Silence {
   }
 }
 
-/** The version that ends a schedule. It keeps the matchers, which name the tenant against whose limit it counts. */
-export function endedRecordOf(schedule: Schedule, nowMs: number): Silence {
-  const updatedAtMs = Math.max(nowMs, schedule.createdAtMs + 1)
-  return { ...recordOf(schedule), updatedAtMs, comment: endedComment, annotations: {} }
+/**
+ * The version that ends a schedule. Of the schedule's matchers, it keeps only those that name the tenant against whose
+ * limit it counts. @param tenantLabel '' if there are no tenants.
+ */
+export function endedRecordOf(record: Silence, nowMs: number, tenantLabel: string): Silence {
+  const ofTenant = record.matcherSets[0]!.filter(({ name }) => name === tenantLabel)
+  return {
+    ...record,
+    matcherSets: [[...ofTenant, markerOf(record.id)]],
+    updatedAtMs: Math.max(nowMs, record.updatedAtMs + 1),
+    comment: endedComment,
+    annotations: {},
+  }
 }
 
 export function readRecord({ id, matcherSets, createdBy, comment, annotations }: Silence): ScheduleRecord {

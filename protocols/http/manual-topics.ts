@@ -27,6 +27,7 @@ export const manualTopics = {
   savedRoutes: 'team-routes#what-a-saved-configuration-does',
   rulesOfNamespaces: 'access#in-kubernetes',
   alertmanagerFiles: 'alertmanager#files',
+  schedules: 'on-call#a-weekly-maintenance-window',
   alertmanagerInHive: 'alertmanager#in-a-hive',
   nodeDown: 'runbook#a-node-is-down',
   shardsLost: 'runbook#when-samples-cannot-be-read',

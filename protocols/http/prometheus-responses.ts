@@ -173,6 +173,8 @@ export type RuntimeInfoData = Readonly<{
   GOGC: string
   GODEBUG: string
   storageRetention: string
+  /** Where time zones come from. Only Promhive has this, from 0.10 on. */
+  timeZoneData?: string
 }>
 export type BuildInfoData = Readonly<{
   version: string

@@ -10,7 +10,7 @@
 export const schedulesPath = 'api/promhive/schedules'
 /** GET checks a `Recurrence`, given as parameters, and returns its next windows. */
 export const schedulePreviewPath = `${schedulesPath}/preview`
-/** DELETE ends the schedule. */
+/** DELETE ends the schedule. The response is empty, unless it has `ScheduleWarnings`. */
 export const schedulePath = (id: string): string => `${schedulesPath}/${id}`
 /** POST skips one window. */
 export const scheduleSkipPath = (id: string): string => `${schedulePath(id)}/skip`
@@ -42,29 +42,46 @@ export type ScheduleRequest = Recurrence &
 
 export type WindowTimes = Readonly<{ startsAt: string; endsAt: string }>
 
+/** Absent if there are none. A change that the disk could not save has one. */
+export type ScheduleWarnings = Readonly<{ warnings?: readonly string[] }>
+
 export type WindowResponse = WindowTimes &
   Readonly<{
     /** The silence exists at the latest when the previous window starts. */
     silenceID: string
     /** `skipped` also if its silence has been expired. */
     state: 'active' | 'pending' | 'skipped'
+    /** For a skipped window: the ids of other silences that mute the same alerts during it. */
+    stillMutedBy?: readonly string[]
   }>
 
 export type ScheduleResponse = ScheduleRequest &
+  ScheduleWarnings &
   Readonly<{
     id: string
     timezone: string
     createdAt: string
     /** The first three windows that are not over. */
     next: readonly WindowResponse[]
+    /** All skipped windows that are not over. Absent if there are none. */
+    skipped?: readonly WindowResponse[]
   }>
 
-export type SchedulePreviewResponse = Readonly<{ next: readonly WindowTimes[] }>
+export type SchedulePreviewResponse = ScheduleWarnings & Readonly<{ next: readonly WindowTimes[] }>
 
 export type SkipRequest = Readonly<{
-  /** The start of the window. Default: the current window, or else the next one. */
+  /**
+   * The start of the window, or a day in the schedule's time zone for all windows that start on it. Default: the current
+   * window, or else the next one.
+   */
   startsAt?: string
 }>
+
+/** The skipped window. `alsoSkipped` has the further ones of a day. */
+export type SkipResponse = WindowResponse & ScheduleWarnings & Readonly<{ alsoSkipped?: readonly WindowResponse[] }>
+
+/** Whether `startsAt` of a `SkipRequest` is a day. */
+export const isDay = (text: string): boolean => /^\d{4}-\d\d-\d\d$/.test(text)
 
 const idPattern = /^([0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[0-9a-f]{4}-)([0-9a-f]{12})$/
 const noStart = '0'.repeat(12)

@@ -132,7 +132,7 @@ class World {
     else if (event === 'add' && this.#unended().length < 6) await this.add(peer, this.#pick(kinds))
     else if (event === 'skip' && schedule) {
       const startMs = this.#pick(schedule.starts.filter((ms) => ms + schedule.durationMs > nowMs).slice(0, 2))
-      await peer.running.schedules.skip(schedule.id, startMs)
+      await peer.running.schedules.skip(schedule.id, { kind: 'start', startMs })
       this.#record(peer, `skipped ${schedule.id} ${startMs}`)
     } else if (event === 'end' && schedule?.isPermanent === false) {
       await peer.running.schedules.end(schedule.id)

@@ -353,8 +353,11 @@ export class SilenceStore implements Silences, GossipedState {
     }
   }
 
-  /** Writes a version that this peer has made, and then makes it visible and broadcasts it. Checks no limits. */
-  async put(mesh: MeshSilence): Promise<void> {
+  /**
+   * Writes a version that this peer has made, and then makes it visible and broadcasts it. Checks no limits. Resolves to
+   * false if the write has failed, so that the version is only in memory.
+   */
+  async put(mesh: MeshSilence): Promise<boolean> {
     const bytes = encodeSilence(mesh)
     this.#writing.set(mesh.silence.id, versionOf(mesh, bytes))
 
@@ -363,8 +366,9 @@ export class SilenceStore implements Silences, GossipedState {
       const kept = this.#storeIfNewer(mesh, bytes, 'index')
       if (kept !== null) this.broadcast(kept)
     }
-    if (this.#file === null) apply()
-    else await this.#file.append(bytes, apply)
+    if (this.#file !== null) return this.#file.append(bytes, apply)
+    apply()
+    return true
   }
 
   /** All silences within their retention, for a peer's `merge`. */

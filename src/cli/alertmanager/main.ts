@@ -6,7 +6,7 @@ import { clientBytes, compileLimit } from '../../core/base/memory/client-memory.
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { setSmallHeapFlags } from '../../core/ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../core/ports/node/logger.ts'
-import { loadMachineZone } from '../../core/ports/node/machine-zone.ts'
+import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
 import { AlertmanagerServer } from '../../server/alertmanager/server.ts'
 import { alertmanagerSettings } from '../../server/alertmanager/settings.ts'
@@ -31,7 +31,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     return 0
   }
   const { flags, features } = parsed
-  loadMachineZone()
+  loadMachineZones()
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
   let server: AlertmanagerServer | null = null

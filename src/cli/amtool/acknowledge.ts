@@ -45,7 +45,7 @@ export async function acknowledge(
 
     try {
       const result = flags.withdraw
-        ? await client.delete(path)
+        ? await client.delete<null>(path)
         : await client.post<AcknowledgementResponse>(path, request)
       results.push({ labels, ...result })
       const state = result

@@ -20,6 +20,11 @@ export function checkConfigs(files: readonly string[], { mode, envOf, io }: Sess
       failed++
       continue
     }
+    if (config.unknownZones.length > 0) {
+      io.print(`Checking '${file}'  FAILED: ${config.unknownZones.join('\n  ')}\n`)
+      failed++
+      continue
+    }
     io.print(`Checking '${file}'  SUCCESS`)
     io.print(`Found:\n - global config\n - route`)
     io.print(` - ${config.inhibitRules.length} inhibit rules`)

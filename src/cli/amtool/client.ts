@@ -42,7 +42,8 @@ export type Parameters = readonly (readonly [string, string])[]
 export interface Client {
   get<T>(path: string, parameters?: Parameters): Promise<T>
   post<T>(path: string, body: unknown, parameters?: Parameters): Promise<T>
-  delete(path: string): Promise<void>
+  /** Null if the response is empty. */
+  delete<T>(path: string): Promise<T | null>
 }
 
 const anyObject = (value: unknown, path: string): unknown =>
@@ -187,7 +188,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     },
     post: <T>(path: string, body: unknown, parameters: Parameters = []) =>
       checkedRequest('POST', path, parameters, body) as Promise<T>,
-    delete: async (path) => void (await checkedRequest('DELETE', path, [])),
+    delete: <T>(path: string) => checkedRequest('DELETE', path, []) as Promise<T | null>,
   }
 }
 

@@ -309,7 +309,11 @@ function scheduleCommands(schedule: Command, verb: Verb): void {
     'skip <id>',
     'Skips one window of a schedule: the current one, or else the next.',
     (session, id, { start }: { start: string }) => skipWindow(String(id), start, session),
-  ).option('--start <time>', `skip the window that starts then; ${timeHelp}`, '')
+  ).option(
+    '--start <time>',
+    `skip the windows that start on this day (2006-01-02), or the one at this time; ${timeHelp}`,
+    '',
+  )
   verb(schedule, 'end <ids...>', 'Ends schedules, and their current windows.', (session, ids) =>
     endSchedules(ids, session),
   )

@@ -1,23 +1,25 @@
 // `silence add --schedule`, and `silence schedule list`, `skip` and `end`. Only Promhive's Alertmanager has schedules.
 import {
+  isDay,
   schedulePath,
   scheduleSkipPath,
   schedulesPath,
   type ScheduleRequest,
   type ScheduleResponse,
   type SkipRequest,
+  type SkipResponse,
   type WindowResponse,
 } from '../../../protocols/http/schedules.ts'
 import { printMatcher } from '../../alerting/alertmanager/matching/matchers.ts'
 import { formatTime } from '../../alerting/template/time.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { timeZone, utc } from '../../core/base/time-zone.ts'
+import { localOffsetMinutes, timeZone, utc } from '../../core/base/time-zone.ts'
 import { readTime } from './alerts.ts'
 import { Refusal } from './client.ts'
 import { table, toLabelMatcher } from './format.ts'
 import { matchersOf, pairsOf } from './matchers.ts'
 import type { Session } from './session.ts'
-import { toApiMatcher, type SilenceToAdd } from './silences.ts'
+import { printWarnings, toApiMatcher, type SilenceToAdd } from './silences.ts'
 
 /** Empty if not given. */
 export type ScheduleFlags = Readonly<{ schedule: string; timezone: string; firstDay: string; lastDay: string }>
@@ -59,6 +61,7 @@ export async function addSchedule(
   const added = await supported(session.client().post<ScheduleResponse>(`/${schedulesPath}`, request))
   session.io.write(`${added.id}\n`)
   for (const window of added.next) session.io.printError(`Mutes ${windowText(window, added.timezone)}`)
+  printWarnings(added, session)
 }
 
 export async function listSchedules(
@@ -69,29 +72,48 @@ export async function listSchedules(
   if (quiet) return session.io.write(schedules.map(({ id }) => `${id}\n`).join(''))
   if (isJson) return session.io.write(`${JSON.stringify(schedules)}\n`)
 
-  const rows = schedules.map(({ id, matchers, cron, duration, timezone, lastDay, next, createdBy, comment }) => [
-    id,
-    matchers.map((matcher) => printMatcher(toLabelMatcher(matcher))).join(' '),
-    `${cron} for ${duration}, ${timezone}${lastDay === undefined ? '' : `, until ${lastDay}`}`,
-    next[0] === undefined ? '' : `${timeText(next[0].startsAt, timezone)} (${next[0].state})`,
-    createdBy,
-    comment,
-  ])
-  session.io.write(table(['ID', 'Matchers', 'Schedule', 'Window', 'Created By', 'Comment'], rows))
+  const hasLaterSkips = schedules.some((schedule) => laterSkips(schedule).length > 0)
+  const rows = schedules.map((schedule) => {
+    const { id, matchers, cron, duration, timezone, lastDay, next, createdBy, comment } = schedule
+    const startText = (window: WindowResponse): string => timeText(window.startsAt, timezone)
+    return [
+      id,
+      matchers.map((matcher) => printMatcher(toLabelMatcher(matcher))).join(' '),
+      `${cron} for ${duration}, ${timezone}${lastDay === undefined ? '' : `, until ${lastDay}`}`,
+      next[0] === undefined ? '' : `${startText(next[0])} (${next[0].state}${stillMutedText(next[0])})`,
+      createdBy,
+      comment,
+      ...(hasLaterSkips ? [laterSkips(schedule).map(startText).join(', ')] : []),
+    ]
+  })
+  const header = ['ID', 'Matchers', 'Schedule', 'Window', 'Created By', 'Comment']
+  session.io.write(table(hasLaterSkips ? [...header, 'Later Skips'] : header, rows))
+  for (const schedule of schedules) printWarnings(schedule, session, `schedule ${schedule.id}: `)
 }
 
-/** @param start '' for the current window, or else the next one. */
+const laterSkips = ({ next, skipped = [] }: ScheduleResponse): WindowResponse[] =>
+  skipped.filter(({ startsAt }) => startsAt !== next[0]?.startsAt)
+
+const stillMutedText = ({ stillMutedBy }: WindowResponse): string =>
+  stillMutedBy === undefined ? '' : `, but muted by the silence ${stillMutedBy.join(' and ')}`
+
+/** @param start a time or a day; '' for the current window, or else the next one. */
 export async function skipWindow(id: string, start: string, session: Session): Promise<void> {
-  const request: SkipRequest = start === '' ? {} : { startsAt: readTime(start) }
-  const { timezone } = (await allSchedules(session)).find((one) => one.id === id) ?? refuse(noSchedule(id))
-  const window = await session.client().post<WindowResponse>(`/${scheduleSkipPath(id)}`, request)
-  session.io.write(`Skipped ${windowText(window, timezone)}\n`)
+  const request: SkipRequest = start === '' ? {} : { startsAt: isDay(start) ? start : readTime(start) }
+  const { timezone, skipped = [] } =
+    (await allSchedules(session)).find((one) => one.id === id) ?? refuse(noSchedule(id))
+  const response = await session.client().post<SkipResponse>(`/${scheduleSkipPath(id)}`, request)
+  for (const window of [response, ...(response.alsoSkipped ?? [])])
+    session.io.write(`Skipped ${windowText(window, timezone)}${stillMutedText(window)}\n`)
+  if (skipped.some(({ startsAt }) => startsAt === response.startsAt))
+    session.io.printError('That window had already been skipped. To skip a later one, give its day as --start')
+  printWarnings(response, session)
 }
 
 export async function endSchedules(ids: readonly string[], session: Session): Promise<void> {
   const known = new Set((await allSchedules(session)).map(({ id }) => id))
   for (const id of ids) if (!known.has(id)) refuse(noSchedule(id))
-  for (const id of new Set(ids)) await session.client().delete(`/${schedulePath(id)}`)
+  for (const id of new Set(ids)) printWarnings(await session.client().delete(`/${schedulePath(id)}`), session)
 }
 
 const noSchedule = (id: string): string => `there is no schedule ${id}: see \`silence schedule list\``
@@ -109,10 +131,14 @@ async function supported<T>(response: Promise<T>): Promise<T> {
   }
 }
 
+/** The runtime goes by the name that /etc/localtime links to, which is wrong if a container has mounted another zone. */
 function machineZoneName(): string {
   // The runtime has no name for a zone that it does not know
   const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone
-  return name ?? refuse('cannot tell the time zone of this machine: give --timezone')
+  const zone = name === undefined ? null : timeZone(name)
+  const weeksMs = Array.from({ length: 53 }, (_, week) => Date.now() + week * 7 * 86_400_000)
+  if (zone !== null && weeksMs.every((ms) => zone(ms).seconds === localOffsetMinutes(ms) * 60)) return name
+  return refuse('cannot tell the time zone of this machine: give --timezone, such as --timezone=Europe/Berlin')
 }
 
 function timeText(time: string, timezone: string): string {

@@ -1,4 +1,5 @@
 // `silence query`, `add`, `update`, `expire`, `import`.
+import type { ScheduleWarnings } from '../../../protocols/http/schedules.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { PromhiveError, messageOf } from '../../core/base/errors.ts'
 import { parseDuration } from '../../core/model/duration.ts'
@@ -113,7 +114,12 @@ function toPost({ id, matchers, startsAt, endsAt, createdBy, comment, annotation
 export async function expireSilences(ids: readonly string[], session: Session): Promise<void> {
   if (ids.length === 0) refuse('no silence IDs specified')
   const client = session.client()
-  for (const id of ids) await client.delete(`/api/v2/silence/${encodeURIComponent(id)}`)
+  for (const id of ids) printWarnings(await client.delete(`/api/v2/silence/${encodeURIComponent(id)}`), session)
+}
+
+/** Only the responses about schedules have warnings. */
+export function printWarnings(response: ScheduleWarnings | null, { io }: Session, subject = ''): void {
+  for (const warning of response?.warnings ?? []) io.printError(`Warning: ${subject}${warning}`)
 }
 
 /**

@@ -6,7 +6,7 @@ import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import { limitGarbage } from '../../core/ports/node/garbage-limit.ts'
 import { setSmallHeapFlags } from '../../core/ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../core/ports/node/logger.ts'
-import { loadMachineZone } from '../../core/ports/node/machine-zone.ts'
+import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { memoryLimit } from '../../core/ports/node/memory-limit.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
@@ -29,7 +29,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
     return 0
   }
   const { flags } = parsed
-  loadMachineZone()
+  loadMachineZones()
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
   const limitBytes = memoryLimit(1)

@@ -12,7 +12,7 @@ import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/s
 import { nodeCompute } from '../../core/ports/node/compute.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { flushLogs, nodeLogger, type LogFormat, type LogLevel } from '../../core/ports/node/logger.ts'
-import { loadMachineZone } from '../../core/ports/node/machine-zone.ts'
+import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
 import { nextTurn } from '../../core/ports/node/turn.ts'
 import type { AccessFile } from '../../web/login/access-file.ts'
@@ -86,7 +86,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     return 2
   }
 
-  loadMachineZone()
+  loadMachineZones()
   const logger = nodeLogger({
     level: parsed.flags['log.level'] as LogLevel,
     format: parsed.flags['log.format'] as LogFormat,

@@ -29,6 +29,6 @@ export function checkCommand(io: ToolIo, ended: (code: number) => void): Command
       if (advice !== null) throw new PromhiveError('NOT_FOUND', `cannot use ${startFile}: ${advice}`)
 
       const { checkService } = await import('../tool/check/service.ts')
-      ended(checkService(directoryArguments(io) ?? [], io))
+      ended(checkService(directoryArguments(io) ?? [], io, { isStrict: true }))
     })
 }

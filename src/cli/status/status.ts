@@ -1,6 +1,7 @@
 // `promhive status`: what the overview of the web application says, in a few lines. It fails only if the server does
 // not respond.
 import { incidentsPath, type IncidentList, type ListedIncident } from '../../../protocols/http/incidents.ts'
+import type { RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import { ApiClient } from '../tool/api-client.ts'
@@ -58,6 +59,9 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
 
     const failures = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
     printSection(`Alerts: ${firing.total} firing${failures}`, firing.incidents.map(incidentLine), firing.total)
+
+    const { timeZoneData } = await get<RuntimeInfoData>('/api/v1/status/runtimeinfo')
+    if (timeZoneData !== undefined) io.print(`Time zone data: ${oneLine(timeZoneData)}`)
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot get the status of ${url}: ${messageOf(thrown)}`, {}, thrown)
   } finally {

@@ -1,7 +1,7 @@
 // What the command-line tools use of the outside world: buffered output, files, standard input, progress reports, and
 // the real adapters for clock, disk and network.
 import { SharedWatches } from '../../ingest/discovery/kubernetes/shared.ts'
-import { loadMachineZone } from '../../core/ports/node/machine-zone.ts'
+import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nodePrograms } from '../../core/ports/node/programs.ts'
 import { existsSync, readFileSync, statSync, writeSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
@@ -49,7 +49,7 @@ export const isInteractive = (): boolean => process.stdin.isTTY === true && proc
  * the end.
  */
 export function toolIo(): ToolIo {
-  loadMachineZone()
+  loadMachineZones()
   let buffered = ''
   let unreadBytes = 0
   const flush = (): void => {

@@ -42,7 +42,7 @@ import {
   toRouteOptions,
   type RouteValue,
 } from './route-config.ts'
-import { muteTimeIntervalList, timeIntervalList, toTimeIntervals } from './time-config.ts'
+import { locationWarnings, muteTimeIntervalList, timeIntervalList, toTimeIntervals } from './time-config.ts'
 import { missingFlagWarnings, variableUseOf, type VariableUse } from '../../core/schema/variables.ts'
 
 /** A loaded configuration. It never changes; a reload creates a new one. */
@@ -67,6 +67,8 @@ export type AlertmanagerConfig = Readonly<{
   yaml: string
   /** Warnings for the log. */
   warnings: readonly string[]
+  /** The warnings about time zones that tzdata lacks. A server loads such a file, but the check commands fail. */
+  unknownZones: readonly string[]
   variables: VariableUse
   tracing: TracingOptions | null
   /** Only for a configuration that was saved by the API. `resolveTimeoutMs` is null unless it sets one. */
@@ -195,6 +197,7 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
 
   const route = toRouteOptions(value.route)
   const variables = variableUseOf(reader, unexpanded)
+  const unknownZones = locationWarnings([...value.mute_time_intervals, ...value.time_intervals], reader)
   const config: AlertmanagerConfig = Object.freeze({
     file: path,
     resolveTimeoutMs: global.resolve_timeout,
@@ -207,7 +210,13 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
     tracing: finishTracing(value.tracing),
     text: source,
     yaml: printYaml(schema.print({ ...value, global, receivers })),
-    warnings: Object.freeze([...variables.warnings, ...warnings, ...routeWarnings(value.route, route, reader)]),
+    warnings: Object.freeze([
+      ...variables.warnings,
+      ...warnings,
+      ...unknownZones,
+      ...routeWarnings(value.route, route, reader),
+    ]),
+    unknownZones,
     variables,
   })
   return { config, problems: [] }

@@ -5,9 +5,10 @@ import {
   type InclusiveRange,
   type TimeInterval,
 } from '../../alerting/alertmanager/muting/time-intervals.ts'
+import { unknownZone, zoneNameWarning } from '../../core/base/zone-names.ts'
 import { FlowList } from '../../core/schema/dump.ts'
 import { alwaysPrinted, field, list, nullableList, optional, struct, text } from '../../core/schema/schema.ts'
-import type { Schema, ValueOf } from '../../core/schema/schema.ts'
+import type { Reader, Schema, ValueOf } from '../../core/schema/schema.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const months = [
@@ -128,13 +129,18 @@ const timeRange = struct(
   },
 )
 
+function locationProblem(name: string): string | null {
+  const unknown = isLocation(name) ? null : unknownZone(name)
+  return unknown && `unknown time zone ${name}: ${unknown.advice}`
+}
+
 const timeInterval = struct('timeinterval.TimeInterval', {
   times: field(nullableList(timeRange, '[]timeinterval.TimeRange')),
   weekdays: field(ranges(weekdayRange)),
   days_of_month: field(ranges(dayOfMonthRange)),
   months: field(ranges(monthRange)),
   years: field(ranges(yearRange)),
-  location: field(optional(text({ check: (name) => (isLocation(name) ? null : `unknown time zone ${name}`) }))),
+  location: field(optional(text({ check: locationProblem }))),
 })
 
 /** @param what the kind of interval, for the message about a missing name. */
@@ -152,6 +158,18 @@ function namedIntervals(what: string) {
 export const timeIntervalList = list(namedIntervals('time interval'), '[]config.TimeInterval')
 export const muteTimeIntervalList = list(namedIntervals('mute time interval'), '[]config.MuteTimeInterval')
 export type NamedIntervalsValue = ValueOf<typeof timeIntervalList>[number]
+
+/** Finds the locations that load, but that Alertmanager refuses, such as `BST`. */
+export function locationWarnings(named: readonly NamedIntervalsValue[], reader: Reader): string[] {
+  return named
+    .flatMap(({ time_intervals }) => time_intervals)
+    .flatMap((interval) => {
+      const { location } = interval
+      const warning = location === null || location === 'Local' ? null : zoneNameWarning(location)
+      const { line, column } = reader.placeOf(interval)
+      return warning === null ? [] : [`${reader.file}:${line}:${column}: ${warning}`]
+    })
+}
 
 export function toTimeIntervals(value: NamedIntervalsValue): readonly TimeInterval[] {
   return Object.freeze(

@@ -1,5 +1,6 @@
-// Time zones for templates. Offsets come from the time zone database in the runtime.
-// Short names (CEST, JST) are listed here, because the runtime knows most of them only in the local language.
+// Time zones for time intervals, schedules and templates. A zone comes from the machine's file, as in Go, or else from
+// the time zone database in the runtime. For the latter, short names (CEST, JST) are listed here, because the runtime
+// knows most of them only in the local language.
 
 /** Seconds east of UTC, and the short name of the time; '' if there is none. */
 export type ClockOffset = Readonly<{ seconds: number; name: string }>
@@ -19,18 +20,92 @@ export function fixedZone(offsetMinutes: number): TimeZone {
   return () => offset
 }
 
-const opened = new Map<string, TimeZone | null>()
-const openedMax = 500
+/** The machine's time zone database. Its functions throw if the files cannot be read now, but may be later. */
+export type ZoneFiles = Readonly<{
+  /** Null if there is no usable file. */
+  read: (name: string) => TimeZone | null
+  names: () => readonly string[]
+  /** Null if the machine has no database. `version`, such as `2026f`, is null if the files do not state it. */
+  source: () => Readonly<{ directory: string; version: string | null }> | null
+}>
+
+type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean }>
+
+let files: ZoneFiles | null = null
+/** What `files` said about itself when the first of the opened zones was read. */
+let filesSource: ReturnType<ZoneFiles['source']> = null
+const opened = new Map<string, OpenedZone>()
+const openedMax = 1_000
+
+/** Sets the files for this thread; null: only the runtime's database is used. */
+export function setZoneFiles(next: ZoneFiles | null): void {
+  files = next
+  reloadZones()
+}
+
+/** Makes the next use of each zone read its file again. */
+export function reloadZones(): void {
+  opened.clear()
+}
 
 /** A zone by its name in the database, such as `Europe/Berlin`; '' and `UTC` are UTC. Null if there is no such zone. */
 export function timeZone(name: string): TimeZone | null {
-  if (name === '' || name === 'UTC') return utc
+  return name === '' || name === 'UTC' ? utc : (open(name)?.zone ?? null)
+}
+
+export const hasZoneFile = (name: string): boolean => open(name)?.isFromFile ?? false
+
+export const zoneFileNames = (): readonly string[] => files?.names() ?? []
+
+/** The runtime's main name for a zone, such as `Asia/Dhaka` for `BST`. Null if it has no such zone. */
+export function runtimeZoneName(name: string): string | null {
+  // The runtime also accepts offsets and names in lower case
+  if (!/^[A-Z][\w+\-/]*$/.test(name)) return null
+  try {
+    return new Intl.DateTimeFormat('en-US', { timeZone: name }).resolvedOptions().timeZone
+  } catch {
+    return null
+  }
+}
+
+/** Says where zones come from, for a status: `2026f in /usr/share/zoneinfo`. */
+export function describeZoneData(): string {
+  const runtimeVersion = process.versions['tz'] ?? 'unknown version'
+  const source = opened.size > 0 ? filesSource : (files?.source() ?? null)
+  if (source === null) return `${runtimeVersion} in Node, because the machine has no tzdata`
+  const { directory, version } = source
+  if (version === null) return directory
+  const advice = version < runtimeVersion ? `, older than Node's ${runtimeVersion}: update tzdata` : ''
+  return `${version} in ${directory}${advice}`
+}
+
+function open(name: string): OpenedZone | null {
   const known = opened.get(name)
   if (known !== undefined) return known
-  // The runtime also accepts offsets, and names in any case, which the database does not have
-  const zone = /^[A-Z][A-Za-z0-9_+\-/]*$/.test(name) ? openZone(name) : null
-  if (opened.size < openedMax) opened.set(name, zone)
-  return zone
+  // Without dots and a leading slash, a name cannot lead out of the directory
+  if (!/^[A-Za-z][\w+\-/]{0,99}$/.test(name)) return null
+
+  try {
+    if (opened.size === 0) filesSource = files?.source() ?? null
+    const found = readZone(name)
+    if (found !== null && opened.size < openedMax) opened.set(name, found)
+    return found
+  } catch {
+    // A shortage of file descriptors must not stop a notification. The next use tries the file again
+    const zone = runtimeZoneName(name) === null ? null : runtimeZone(name)
+    return zone && { zone, isFromFile: false }
+  }
+}
+
+function readZone(name: string): OpenedZone | null {
+  const own = files?.read(name) ?? null
+  if (own !== null) return { zone: Object.assign(own, { id: name }), isFromFile: true }
+
+  const mainName = runtimeZoneName(name)
+  if (mainName === null) return null
+  // Some systems have old names, such as US/Central, in a separate package, but have the file of the main name
+  const zone = files?.read(mainName) ?? runtimeZone(name)
+  return { zone: Object.assign(zone, { id: name }), isFromFile: false }
 }
 
 let machineZone: TimeZone | null = null
@@ -55,24 +130,19 @@ export function localZone(): TimeZone {
   return Object.assign(offsetAt, { id: 'Local' })
 }
 
-function openZone(name: string): TimeZone | null {
-  try {
-    const format = (timeZoneName: 'longOffset' | 'long'): Intl.DateTimeFormat =>
-      new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName, hour: 'numeric' })
-    const part = (formatter: Intl.DateTimeFormat, ms: number): string =>
-      formatter.formatToParts(ms).find(({ type }) => type === 'timeZoneName')?.value ?? ''
-    const offsets = format('longOffset')
-    const names = format('long')
-    const offsetAt: TimeZone = (ms) => {
-      const match = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(part(offsets, ms))
-      const size = Number(match?.[2] ?? 0) * 3600 + Number(match?.[3] ?? 0) * 60 + Number(match?.[4] ?? 0)
-      // If a zone has no short name, the database uses the offset as its name
-      const offset = `${match?.[1] ?? '+'}${match?.[2] ?? '00'}${match?.[3] === undefined || match[3] === '00' ? '' : match[3]}`
-      return { seconds: match?.[1] === '-' ? -size : size, name: shortNames[part(names, ms)] ?? offset }
-    }
-    return Object.assign(offsetAt, { id: name })
-  } catch {
-    return null
+function runtimeZone(name: string): TimeZone {
+  const format = (timeZoneName: 'longOffset' | 'long'): Intl.DateTimeFormat =>
+    new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName, hour: 'numeric' })
+  const part = (formatter: Intl.DateTimeFormat, ms: number): string =>
+    formatter.formatToParts(ms).find(({ type }) => type === 'timeZoneName')?.value ?? ''
+  const offsets = format('longOffset')
+  const names = format('long')
+  return (ms) => {
+    const match = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(part(offsets, ms))
+    const size = Number(match?.[2] ?? 0) * 3600 + Number(match?.[3] ?? 0) * 60 + Number(match?.[4] ?? 0)
+    // If a zone has no short name, the database uses the offset as its name
+    const offset = `${match?.[1] ?? '+'}${match?.[2] ?? '00'}${match?.[3] === undefined || match[3] === '00' ? '' : match[3]}`
+    return { seconds: match?.[1] === '-' ? -size : size, name: shortNames[part(names, ms)] ?? offset }
   }
 }
 

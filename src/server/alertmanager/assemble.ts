@@ -22,7 +22,7 @@ import { isLabelName } from '../../alerting/alertmanager/matching/matchers.ts'
 import { NotificationStore } from '../../alerting/alertmanager/notification-log.ts'
 import { integrationNames } from '../../alerting/alertmanager/receivers/open.ts'
 import { noTenancy, type Tenancy } from '../../alerting/alertmanager/routing/tenancy.ts'
-import { Scheduler, type Schedules } from '../../alerting/alertmanager/schedules/scheduler.ts'
+import { Scheduler } from '../../alerting/alertmanager/schedules/scheduler.ts'
 import { lonePeer, type Peer } from '../../alerting/alertmanager/shared-state.ts'
 import { SilenceStore, type SilenceOptions } from '../../alerting/alertmanager/silences.ts'
 import { alertmanagerVersion } from '../../alerting/alertmanager/version.ts'
@@ -65,7 +65,7 @@ export type AlertmanagerPorts = Readonly<{
 
 export type OpenAlertmanager = Readonly<{
   alertmanager: Alertmanager
-  schedules: Schedules
+  schedules: Scheduler
   runtime: ActorRuntime
   /** The interface through which the server's own rules deliver alerts; null unless the Alertmanager is embedded. */
   own: OwnAlertmanager | null
@@ -113,7 +113,7 @@ export async function openAlertmanager(
   const silences = flags['log.silences']
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
     : silenceStore
-  const schedules = new Scheduler(silenceStore, silenceOptions)
+  const schedules = new Scheduler(silenceStore, { ...silenceOptions, notices: ports.notices })
   // A start within a window must mute before anything is notified
   await schedules.update()
 
@@ -204,6 +204,7 @@ export async function openAlertmanager(
     deliveries,
   )
   alertmanager.apply(config)
+  void schedules.useRoutes(() => alertmanager.routes())
   incidents?.watch({ alerts: () => alertmanager.store.all(), silences: silenceStore })
 
   // Only an embedded Alertmanager stores its alerts. The callbacks of `durability` above refer to this object

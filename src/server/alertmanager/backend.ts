@@ -1,5 +1,5 @@
 import type { AlertmanagerBackend } from '../../web/api/alertmanager/backend.ts'
-import type { Schedules } from '../../alerting/alertmanager/schedules/scheduler.ts'
+import type { Schedules } from '../../alerting/alertmanager/schedules/schedules.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 

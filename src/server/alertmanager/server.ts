@@ -18,7 +18,7 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { md5 } from '../../core/base/digests.ts'
 import { MetricsRegistry } from '../../core/base/metrics.ts'
-import { localZone } from '../../core/base/time-zone.ts'
+import { localZone, reloadZones } from '../../core/base/time-zone.ts'
 import {
   loadAlertmanagerConfig,
   parseAlertmanagerConfig,
@@ -341,10 +341,12 @@ export class AlertmanagerServer {
     const file = this.#settings.flags['config.file']
     try {
       if (this.#open === null) throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
+      reloadZones()
       this.#fileConfig = this.#loadFile()
       this.#kubernetesConfigs?.refresh()
       const config = this.#withResources()
       this.#open.alertmanager.apply(config)
+      await this.#open.schedules.replan()
       await this.#finishApplying(config)
       this.#notices.remove(reloadFailed)
       this.#logger.info({ file }, 'Completed loading of configuration file')

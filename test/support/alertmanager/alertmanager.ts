@@ -98,6 +98,7 @@ export async function startAlertmanager(
     },
   )
   alertmanager.apply(configOf(yaml))
+  await schedules.useRoutes(() => alertmanager.routes())
   const edgeClock = {
     nowMs: () => clock.nowMs(),
     monotonicMs: () => performance.now(),

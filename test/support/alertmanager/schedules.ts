@@ -2,11 +2,8 @@
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeSilence, encodeSilence, type MeshSilence } from '../../../protocols/alertmanager/silence.ts'
 import { meshOf } from '../../../src/alerting/alertmanager/schedules/occurrences.ts'
-import {
-  Scheduler,
-  type ScheduleDraft,
-  type SchedulerOptions,
-} from '../../../src/alerting/alertmanager/schedules/scheduler.ts'
+import { Scheduler, type SchedulerOptions } from '../../../src/alerting/alertmanager/schedules/scheduler.ts'
+import type { ScheduleDraft } from '../../../src/alerting/alertmanager/schedules/schedules.ts'
 import { silenceState, type Silence } from '../../../src/alerting/alertmanager/shared-state.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { equals } from '../../../src/core/model/matcher.ts'

@@ -103,7 +103,7 @@ function schedule() {
   const timing = { cron: '0 2 * * SUN', durationMs: 9, timezone: 'UTC', firstDay: '2027-03-01', lastDay: '2027-04-01' }
   const author = { createdBy: 'ann', comment: 'größer', annotations: {}, createdAtMs: atMs }
   const one = { id: 's', matchers: [equals('job', 'db')], ...timing, ...author }
-  return JSON.stringify([recordOf(one), endedRecordOf(one, atMs + 1)])
+  return JSON.stringify([recordOf(one), endedRecordOf(recordOf(one), atMs + 1, 'job')])
 }
 
 export const storedRecords = async () => ({

@@ -112,7 +112,7 @@ it.each([
   [`${minimal}time_intervals: [{name: x, time_intervals: [{months: ['0']}]}]`, 'am.yml:3:55: time_intervals[0].time_intervals[0].months[0]: 0 is not a valid month: out of range'], // prettier-ignore
   [`${minimal}event_recorder: {stdout_outputs: [{name: a}, {name: a}]}`, 'am.yml:3:18: event_recorder.stdout_outputs: event_recorder output name "a" is duplicated for type stdout'], // prettier-ignore
   [`${minimal}time_intervals: [{name: x, time_intervals: [{weekdays: [fri]}]}]`, 'am.yml:3:57: time_intervals[0].time_intervals[0].weekdays[0]: fri is not a valid weekday'], // prettier-ignore
-  [`${minimal}time_intervals: [{name: x, time_intervals: [{location: Mars}]}]`, 'am.yml:3:56: time_intervals[0].time_intervals[0].location: unknown time zone Mars'], // prettier-ignore
+  [`${minimal}time_intervals: [{name: x, time_intervals: [{location: Mars}]}]`, 'am.yml:3:56: time_intervals[0].time_intervals[0].location: unknown time zone Mars: use a name such as Europe/Berlin'], // prettier-ignore
 ])('%s', (yaml, problem) => {
   expect(problems(yaml)).toEqual([problem])
 })

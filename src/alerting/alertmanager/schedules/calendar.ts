@@ -1,44 +1,39 @@
-// Calculates the windows of a schedule from its cron expression. This file is loaded with the first schedule, because
-// the cron library and the runtime's tables of time zones take memory.
+// Calculates the windows of a schedule from its cron expression and its time zone. This file is loaded with the first
+// schedule, because the cron library takes memory. That library knows only the runtime's zones, so it gets wall times.
 //
 // When summer time begins, a start in the missing hour moves to the end of that hour. When it ends, a start in the
 // repeated hour counts only the first time. Expressions with `*` or a step in the minute or hour follow the clock
 // instead. Vixie cron runs jobs in the same way, so a window stays with its job.
-import { Cron } from 'croner'
 import type { Timing } from '../../../../protocols/alertmanager/schedule.ts'
-import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { smallest } from '../../../core/base/extremes.ts'
-import { timeZone } from '../../../core/base/time-zone.ts'
+import { timeZone, type TimeZone } from '../../../core/base/time-zone.ts'
+import { unknownZone } from '../../../core/base/zone-names.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import { quote } from '../../../core/model/labels.ts'
+import { CronExpression, refuse } from './cron.ts'
 
 /** Half-open. */
 export type Window = Readonly<{ startMs: number; endMs: number }>
 
 const dayMs = 86_400_000
-/** How many windows are searched for an overlap and for a break. */
-const checkedWindows = 100
-const cronOptions = { mode: '5-part', fixedTimeRule: 'no-wildcard' } as const
-
-function refuse(why: string): never {
-  throw new PromhiveError('BAD_REQUEST', `invalid schedule: ${why}`)
-}
+/** The most by which a zone's clocks change, and so by which two versions of tzdata disagree. */
+const shiftMsMax = 2 * 3_600_000
 
 export class Calendar {
+  readonly cron: CronExpression
   readonly #timing: Timing
-  readonly #cron: Cron
+  readonly #zone: TimeZone
   /** No window starts before the first, or at or after the second. */
   readonly #bounds: Readonly<{ startMs: number; endMs: number }>
 
   /** @throws PromhiveError BAD_REQUEST */
   constructor(timing: Timing) {
     const { cron, timezone, firstDay, lastDay } = timing
-    if (timeZone(timezone) === null) refuse(`unknown time zone ${quote(timezone)}: use a name such as Europe/Berlin`)
     this.#timing = timing
-    this.#cron = parseCron(cron, timezone)
+    this.#zone = timeZone(timezone) ?? refuseZone(timezone)
+    this.cron = new CronExpression(cron)
     this.#bounds = {
-      startMs: firstDay === null ? -Infinity : firstMomentOf(parseDay(firstDay), timezone),
-      endMs: lastDay === null ? Infinity : firstMomentOf(parseDay(lastDay) + dayMs, timezone),
+      startMs: firstDay === null ? -Infinity : this.day(firstDay).startMs,
+      endMs: lastDay === null ? Infinity : this.day(lastDay).endMs,
     }
   }
 
@@ -47,8 +42,8 @@ export class Calendar {
     const { durationMs } = this.#timing
     let afterMs = Math.max(atMs - durationMs, this.#bounds.startMs - 1)
     for (;;) {
-      const startMs = this.#cron.nextRun(new Date(afterMs))?.getTime()
-      if (startMs === undefined || startMs >= this.#bounds.endMs) return
+      const startMs = this.#startAfter(afterMs)
+      if (startMs >= this.#bounds.endMs) return
       yield { startMs, endMs: startMs + durationMs }
       afterMs = startMs
     }
@@ -56,47 +51,84 @@ export class Calendar {
 
   /** Null if no window starts at this time. */
   windowAt(startMs: number): Window | null {
-    const [first] = this.windows(startMs + this.#timing.durationMs - 1)
+    const [first] = this.#windowsFrom(startMs)
     return first?.startMs === startMs ? first : null
   }
 
+  /** The window that starts at this time, or would do so by other time zone data. Null if none is near. */
+  windowNear(startMs: number): Window | null {
+    const exact = this.windowAt(startMs)
+    if (exact !== null) return exact
+
+    const distanceMs = (window: Window): number => Math.abs(window.startMs - startMs)
+    let nearest: Window | null = null
+    for (const window of this.#windowsFrom(startMs - shiftMsMax)) {
+      if (window.startMs > startMs + shiftMsMax) break
+      if (nearest === null || distanceMs(window) < distanceMs(nearest)) nearest = window
+    }
+    return nearest
+  }
+
   /**
-   * Refuses a schedule that never mutes, that always mutes, or whose windows overlap.
+   * A day such as `2027-03-01` in the schedule's time zone. It begins after midnight if summer time begins then.
+   * @throws PromhiveError BAD_REQUEST
+   */
+  day(text: string): Window {
+    const midnightMs = parseDay(text)
+    return { startMs: firstMomentAt(midnightMs, this.#zone), endMs: firstMomentAt(midnightMs + dayMs, this.#zone) }
+  }
+
+  /** The longest time between two windows, without the effects of summer time. */
+  longestBreakMs(): number {
+    return this.cron.distances().longestMs - this.#timing.durationMs
+  }
+
+  /**
+   * For a new schedule. Refuses one that never mutes, that always mutes, whose windows overlap, or whose time zone
+   * tzdata lacks.
    * @throws PromhiveError BAD_REQUEST
    */
   check(nowMs: number): void {
-    const { cron, durationMs } = this.#timing
+    const { timezone, durationMs } = this.#timing
+    // Files such as `localtime` and `posix/Asia/Tokyo` are not the same on all peers
+    if (/^[a-z]/.test(timezone) || unknownZone(timezone) !== null) refuseZone(timezone)
     if (this.windows(nowMs).next().done === true) refuse('it has no window in the future')
 
-    // In UTC, or the extra hour at the end of summer time would count as a break
-    const starts = parseCron(cron, 'UTC').nextRuns(checkedWindows, new Date(nowMs))
-    const distancesMs = starts.slice(1).map((start, i) => start.getTime() - starts[i]!.getTime())
-    if (distancesMs.every((distanceMs) => distanceMs <= durationMs))
-      refuse('it would mute without a break: shorten the duration, or add an ordinary silence')
-
-    const shortestMs = smallest(distancesMs)
+    const { shortestMs, longestMs } = this.cron.distances()
+    if (longestMs <= durationMs)
+      refuse('it would mute without a break: add an ordinary silence, or leave breaks longer than the group_interval')
     if (shortestMs < durationMs)
       refuse(`its windows would overlap: the duration may be at most ${printDuration(shortestMs)}`)
   }
-}
 
-function parseCron(expression: string, timezone: string): Cron {
-  const fields = 'use minute, hour, day, month and weekday, such as "0 2 * * SUN"'
-  // The library would take an expression with a colon for a single date
-  if (!/^(@\w+|[^\s:]+(\s+[^\s:]+){4})$/.test(expression)) refuse(`cannot read ${quote(expression)}: ${fields}`)
-  // As in Vixie cron, both the day and the weekday must match if one of them starts with `*`, such as `*/2`
-  const [, , day = '', , weekday = ''] = expression.split(/\s+/)
-  const domAndDow = day.startsWith('*') || weekday.startsWith('*')
-  // An offset needs no tables of time zones
-  const zone = timezone === 'UTC' ? { utcOffset: 0 } : { timezone }
-  try {
-    return new Cron(expression, { ...cronOptions, ...zone, domAndDow })
-  } catch (thrown) {
-    return refuse(`cannot read ${quote(expression)}: ${messageOf(thrown).replace(/^CronPattern: /, '')}`)
+  #windowsFrom(startMs: number): Generator<Window> {
+    return this.windows(startMs + this.#timing.durationMs - 1)
+  }
+
+  /** Infinity if there is no further start. */
+  #startAfter(afterMs: number): number {
+    const zone = this.#zone
+    // If the clocks are about to go back, earlier wall times will come again
+    let wallMs: number | null = afterMs + Math.min(offsetMs(zone, afterMs), offsetMs(zone, afterMs + shiftMsMax))
+    let repeatedMs = Infinity
+    while ((wallMs = this.cron.after(wallMs)) !== null) {
+      const [firstMs, secondMs] = this.cron.hasFixedTimes ? [firstMomentAt(wallMs, zone)] : momentsAt(wallMs, zone)
+      if (firstMs !== undefined && firstMs > afterMs) return Math.min(firstMs, repeatedMs)
+      if (secondMs !== undefined && secondMs > afterMs) repeatedMs = Math.min(secondMs, repeatedMs)
+      // An expression may have all its starts in missing hours
+      if (wallMs >= lastWallMs) break
+    }
+    return repeatedMs
   }
 }
 
-/** Midnight of a day in UTC. */
+const lastWallMs = Date.UTC(2250, 0, 1)
+
+function refuseZone(name: string): never {
+  return refuse(`unknown time zone ${quote(name)}: ${unknownZone(name)?.advice ?? 'use a name such as Europe/Berlin'}`)
+}
+
+/** Midnight of a day, as a wall time. */
 function parseDay(day: string): number {
   const ms = /^2[01]\d\d-\d\d-\d\d$/.test(day) ? Date.parse(day) : NaN
   // `Date.parse` reads 30 February as a day in March
@@ -105,9 +137,25 @@ function parseDay(day: string): number {
   return ms
 }
 
-/** When a day begins in a time zone. That is after midnight where summer time begins at midnight. */
-function firstMomentOf(utcMidnightMs: number, timezone: string): number {
-  const offsetMsAt = (ms: number): number => timeZone(timezone)!(ms).seconds * 1000
-  const candidates = [-dayMs, dayMs].map((awayMs) => utcMidnightMs - offsetMsAt(utcMidnightMs + awayMs))
-  return smallest(candidates.filter((ms) => ms + offsetMsAt(ms) >= utcMidnightMs))
+const offsetMs = (zone: TimeZone, ms: number): number => zone(ms).seconds * 1000
+
+/** When the clocks of a zone show a wall time, in order: never in the missing hour, and twice in the repeated one. */
+function momentsAt(wallMs: number, zone: TimeZone): number[] {
+  const candidates = new Set([-dayMs, dayMs].map((awayMs) => wallMs - offsetMs(zone, wallMs + awayMs)))
+  return [...candidates].filter((ms) => ms + offsetMs(zone, ms) === wallMs)
+}
+
+/** The first moment at which the clocks of a zone show this wall time or a later one. */
+function firstMomentAt(wallMs: number, zone: TimeZone): number {
+  const [firstMs] = momentsAt(wallMs, zone)
+  if (firstMs !== undefined) return firstMs
+
+  // The time is missing, so search for the moment at which the clocks jump over it
+  let [beforeMs, afterMs] = [wallMs - dayMs, wallMs + dayMs]
+  while (afterMs - beforeMs > 1) {
+    const middleMs = Math.floor((beforeMs + afterMs) / 2)
+    if (middleMs + offsetMs(zone, middleMs) < wallMs) beforeMs = middleMs
+    else afterMs = middleMs
+  }
+  return afterMs
 }

@@ -2,10 +2,10 @@
 //
 // All peers create the same occurrence, with the same id and update time, so they need no leader. That time is older
 // than the schedule, so any change by a user wins over it, also against a peer that creates the occurrence later.
-import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
+import { markerOf, type Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import type { MeshSilence, Silence } from '../../../../protocols/alertmanager/silence.ts'
 import { msToNs, nsToMs } from '../../../../protocols/alertmanager/timestamp.ts'
-import { occurrenceId } from '../../../../protocols/http/schedules.ts'
+import { occurrenceId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import type { Window } from './calendar.ts'
 
 /** @param keptUntilMs when all Alertmanagers delete it. */
@@ -44,6 +44,17 @@ export function expired(mesh: MeshSilence, nowMs: number): MeshSilence {
   return meshOf(silence, nsToMs(mesh.expiresAtNs))
 }
 
+/**
+ * Expires an occurrence because its schedule has ended. One that has never muted also loses its matchers. They may be
+ * large, and a tool that replaces its schedules often would otherwise leave no room for other silences.
+ */
+export function cancelled(mesh: MeshSilence, nowMs: number): MeshSilence {
+  const next = expired(mesh, nowMs)
+  if (mesh.silence.startsAtMs <= nowMs) return next
+  const marker = markerOf(parseOccurrenceId(mesh.silence.id)!.scheduleId)
+  return { ...next, silence: { ...next.silence, matcherSets: [[marker]], annotations: {} } }
+}
+
 /** A version that replaces `edited` and has other times. It is only 1 ns newer, so that a user's later change wins. */
 export function corrected(edited: MeshSilence, times: Pick<Silence, 'startsAtMs' | 'endsAtMs'>): MeshSilence {
   const { startsAtMs, endsAtMs } = times
@@ -56,12 +67,8 @@ export function corrected(edited: MeshSilence, times: Pick<Silence, 'startsAtMs'
   }
 }
 
-/**
- * The version that keeps an unexpired occurrence from muting outside its window; null if it is within the window.
- * @param window null if the schedule has ended, or if a new time zone database has moved the window.
- */
-export function confined(mesh: MeshSilence, window: Window | null, nowMs: number): MeshSilence | null {
-  if (window === null) return expired(mesh, nowMs)
+/** The version that keeps an unexpired occurrence from muting outside its window; null if it is within the window. */
+export function confined(mesh: MeshSilence, window: Window, nowMs: number): MeshSilence | null {
   const startsAtMs = Math.max(mesh.silence.startsAtMs, window.startMs)
   const endsAtMs = Math.min(mesh.silence.endsAtMs, window.endMs)
   if (startsAtMs === mesh.silence.startsAtMs && endsAtMs === mesh.silence.endsAtMs) return null

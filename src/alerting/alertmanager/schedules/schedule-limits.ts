@@ -8,6 +8,8 @@ export const scheduleLimits = {
   runningMax: 500,
   /** Includes ended schedules, whose records stay so that they cannot return. */
   recordsMax: 10_000,
+  /** How long an ended record stays. No peer is expected to be down for longer. */
+  endedKeptMs: 366 * 86_400_000,
   /** One tenant's share of these two numbers, and of the memory. */
   tenantShare: 1 / 5,
   /** Size of a record, with its matchers, comment and annotations. */
@@ -25,9 +27,12 @@ export const scheduleLimits = {
 export type CountedRecord = Version & Readonly<{ isRunning: boolean }>
 
 /** A running schedule also has a current and a next occurrence, and the expired ones. Each is about as large. */
-function memoryOf({ memoryBytes, isRunning }: CountedRecord): number {
-  return isRunning ? (3 + scheduleLimits.keptWindows) * memoryBytes : memoryBytes
+function memoryOf(records: readonly CountedRecord[]): number {
+  const runningFactor = 3 + scheduleLimits.keptWindows
+  return records.reduce((sum, { memoryBytes, isRunning }) => sum + (isRunning ? runningFactor : 1) * memoryBytes, 0)
 }
+
+const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 /**
  * @param memoryBytesMax for all silences.
@@ -44,14 +49,19 @@ export function checkRoom(
   }
   const allowedBytes = Math.min(memoryBytesMax * memoryShare, scheduleLimits.memoryBytesMax)
   const check = (records: readonly CountedRecord[], share: number, whose: string): void => {
-    if (records.filter(({ isRunning }) => isRunning).length > runningMax * share)
-      refuse(`${whose} may have at most ${runningMax * share} schedules`)
+    const running = records.filter(({ isRunning }) => isRunning)
+    const ended = records.filter(({ isRunning }) => !isRunning)
+    if (running.length > runningMax * share) refuse(`${whose} may have at most ${runningMax * share} schedules`)
     if (records.length > recordsMax * share)
-      refuse(`${whose} may have at most ${recordsMax * share} schedules, including ended ones`)
+      refuse(`${whose} may have at most ${recordsMax * share} schedules, including ended ones, which stay for a year`)
 
     const bytesMax = allowedBytes * share
-    if (records.reduce((sum, record) => sum + memoryOf(record), 0) > bytesMax)
-      refuse(`the schedules of ${whose} would need more than ${(bytesMax / 2 ** 20).toFixed(1)} MiB of memory`)
+    if (memoryOf(records) > bytesMax)
+      refuse(
+        `the schedules of ${whose} would need more than ${mebibytes(bytesMax)} of memory: ` +
+          `${mebibytes(memoryOf(running))} for ${running.length} running ones, and ` +
+          `${mebibytes(memoryOf(ended))} for ${ended.length} ended ones, which stay for a year`,
+      )
   }
 
   const bytes = silenceBytes(added)

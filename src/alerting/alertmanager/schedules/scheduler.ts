@@ -8,8 +8,8 @@
 // The next occurrence exists in advance, so peers that know nothing of schedules mute on time. Later ones do not,
 // because such a peer would go on muting if it missed the end of the schedule.
 //
-// A schedule never changes, except that it ends. The ended record is kept for as long as the running one would have
-// been, which is for ever without a last day. So it outlives every copy on a disk or in a backup.
+// A schedule never changes, except that it ends. The ended record is kept for a year, so that a peer or a backup with
+// the running one does not bring the schedule back.
 import {
   endedRecordOf,
   readRecord,
@@ -17,36 +17,35 @@ import {
   type Schedule,
   type Timing,
 } from '../../../../protocols/alertmanager/schedule.ts'
+import type { MeshSilence } from '../../../../protocols/alertmanager/silence.ts'
 import { nsToMs } from '../../../../protocols/alertmanager/timestamp.ts'
-import { isScheduleId, occurrenceId, parseOccurrenceId, scheduleIdFrom } from '../../../../protocols/http/schedules.ts'
+import { isScheduleId, parseOccurrenceId, scheduleIdFrom } from '../../../../protocols/http/schedules.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { onFirstUse } from '../../../core/base/first-use.ts'
+import { Serial } from '../../../core/base/serial.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
 import type { Timer } from '../../../core/ports/clock.ts'
 import { randomId } from '../../../core/ports/random.ts'
-import { silenceState } from '../shared-state.ts'
+import type { Route } from '../routing/route.ts'
+import { silenceState, type Silence } from '../shared-state.ts'
 import type { SilenceOptions, SilenceStore, Version } from '../silences.ts'
+import type { Notices } from '../storage-problems.ts'
+import { shortBreakWarning } from './breaks.ts'
 import type { Calendar, Window } from './calendar.ts'
-import { confined, expired, meshOf, occurrenceOf } from './occurrences.ts'
+import { cancelled, confined, expired, meshOf, occurrenceOf } from './occurrences.ts'
+import { chosenWindows, listed, plannedWindows, planOf, type Plan } from './plan.ts'
 import { checkRoom, scheduleLimits } from './schedule-limits.ts'
-
-export type ScheduleDraft = Omit<Schedule, 'id' | 'createdAtMs'>
-export type PlannedWindow = Window & Readonly<{ silenceId: string; state: 'active' | 'pending' | 'skipped' }>
-export type PlannedSchedule = Schedule & Readonly<{ next: readonly PlannedWindow[] }>
-
-/** All methods throw PromhiveError: BAD_REQUEST for what is invalid or exceeds a limit, NOT_FOUND for unknown ids. */
-export interface Schedules {
-  /** The schedules that have not ended, and are not past their last window. */
-  list(): Promise<readonly PlannedSchedule[]>
-  /** Checks a timing, and returns its next windows. */
-  preview(timing: Timing): Promise<readonly Window[]>
-  /** Resolves when the schedule is durable, and mutes if a window is open. */
-  add(draft: ScheduleDraft): Promise<PlannedSchedule>
-  /** @param startMs null: the current window, or else the next one. */
-  skip(id: string, startMs: number | null): Promise<PlannedWindow>
-  /** Also ends the current window. */
-  end(id: string): Promise<void>
-}
+import {
+  notFound,
+  type PlannedSchedule,
+  type ScheduleDraft,
+  type Schedules,
+  type Warnings,
+  type WindowChoice,
+} from './schedules.ts'
+import { Timetable, windowOfOccurrence } from './timetable.ts'
+import { warningReport } from './warning-report.ts'
 
 export type SchedulerOptions = Pick<
   SilenceOptions,
@@ -58,18 +57,17 @@ export type SchedulerOptions = Pick<
      * Default: a minute.
      */
     checkEveryMs?: number
+    notices?: Notices | undefined
   }>
 
-/** The next windows of a schedule. They are valid from `madeMs` until one of them starts or ends, at `dueMs`. */
-type Plan = Readonly<{ windows: readonly Window[]; madeMs: number; dueMs: number }>
-
-const plannedWindows = 3
 /** An update takes some milliseconds, and many schedules have the same times. */
 const schedulesPerSlice = 20
 /** Go's nanoseconds since the epoch overflow in 2262. */
 const forEverMs = Date.UTC(2250, 0, 1)
 /** A day ends at most this long after it has begun in UTC. */
 const dayEndsAfterMs = 2 * 86_400_000
+
+const notSaved = 'the change is in effect, but not saved: the disk cannot be written, and a restart may undo it'
 
 export class Scheduler implements Schedules {
   readonly #store: SilenceStore
@@ -82,14 +80,18 @@ export class Scheduler implements Schedules {
   /** The last error of each schedule whose update has failed. It is logged once, and the update is retried. */
   readonly #problems = new Map<string, string>()
   readonly #unsubscribe: () => void
-  /** The last of the tasks, which run one at a time. */
-  #queue: Promise<unknown> = Promise.resolve()
+  readonly #tasks = new Serial()
+  readonly #report: ReturnType<typeof warningReport>
+  #routes: () => readonly Route[] = () => []
+  /** The roots of the routes with which the plans were made. */
+  #trees: readonly Route[] = []
   #timer: Timer | null = null
   #isClosed = false
 
   constructor(store: SilenceStore, options: SchedulerOptions) {
     this.#store = store
     this.#options = options
+    this.#report = warningReport(options.logger, options.notices)
     for (const { mesh } of this.#records()) this.#changed.add(mesh.silence.id)
     this.#unsubscribe = store.onChange(({ id }) => {
       const scheduleId = isScheduleId(id) ? id : parseOccurrenceId(id)?.scheduleId
@@ -101,85 +103,112 @@ export class Scheduler implements Schedules {
 
   /** Brings the occurrences of all schedules up to date. After the first call, this repeats itself. Never rejects. */
   update(): Promise<void> {
-    return this.#inOrder(() => this.#updateDue())
+    return this.#tasks.run(() => this.#updateDue())
+  }
+
+  /** Updates every schedule, after the time zones have been read again. Never rejects. */
+  replan(): Promise<void> {
+    for (const id of this.#plans.keys()) this.#changed.add(id)
+    return this.update()
+  }
+
+  /** Compares breaks with these routes from now on. The scheduler starts first, because it must mute from the start. */
+  useRoutes(routes: () => readonly Route[]): Promise<void> {
+    this.#routes = routes
+    return this.update()
   }
 
   async list(): Promise<PlannedSchedule[]> {
     await this.update()
     const ids = new Set([...this.#plans.keys(), ...this.#problems.keys()])
-    return [...ids]
-      .flatMap((id) => this.#scheduleOf(id) ?? [])
-      .map((schedule) => this.#planned(schedule))
-      .filter(({ id, next }) => next.length > 0 || this.#problems.has(id))
+    const others = this.#unexpiredSilences()
+    return [...ids].flatMap((id) => this.#scheduleOf(id) ?? []).map((schedule) => this.#planned(schedule, others))
   }
 
-  async preview(timing: Timing): Promise<Window[]> {
-    const calendar = await this.#calendarOf(timing)
-    const nowMs = this.#options.clock.nowMs()
-    calendar.check(nowMs)
-    return calendar.windows(nowMs).take(plannedWindows).toArray()
+  async preview(timing: Timing): Promise<Warnings & Readonly<{ next: Window[] }>> {
+    const calendar = await this.#checked(timing, null)
+    const warning = calendar.cron.warning()
+    const next = calendar.windows(this.#options.clock.nowMs()).take(plannedWindows).toArray()
+    return { next, warnings: warning === null ? [] : [warning] }
   }
 
   add(draft: ScheduleDraft): Promise<PlannedSchedule> {
-    return this.#inOrder(async () => {
+    return this.#tasks.run(async () => {
       const { clock, random, tenantLabel, memoryBytesMax = Infinity } = this.#options
-      const [first] = await this.preview(draft)
       const schedule = { ...draft, id: scheduleIdFrom(randomId(random)), createdAtMs: clock.nowMs() }
+      const [first] = (await this.#checked(draft, null)).windows(schedule.createdAtMs)
       this.#store.check({ ...occurrenceOf(schedule, first!), id: '' })
+      // The routes can be searched only now that the matchers are known to be valid
+      await this.#checked(draft, draft.matchers)
 
       const record = meshOf(recordOf(schedule), this.#recordKeptUntilMs(schedule))
       const others = this.#records().map((one) => ({ ...one, isRunning: this.#plans.has(one.mesh.silence.id) }))
       checkRoom(record, others, { tenantLabel: tenantLabel?.() ?? '', memoryBytesMax })
 
-      await this.#store.put(record)
-      await this.#updateDue()
-      return this.#planned(schedule)
+      const { warnings } = await this.#save([record])
+      const planned = this.#planned(schedule, [])
+      return { ...planned, warnings: [...warnings, ...planned.warnings] }
     })
   }
 
-  skip(id: string, startMs: number | null): Promise<PlannedWindow> {
-    return this.#inOrder(async () => {
+  skip(id: string, choice: WindowChoice): ReturnType<Schedules['skip']> {
+    return this.#tasks.run(async () => {
       const schedule = this.#scheduleOf(id) ?? notFound(id)
       const calendar = await this.#calendarOf(schedule)
       const nowMs = this.#options.clock.nowMs()
-      const { skippableWindows } = scheduleLimits
-      const window = calendar
-        .windows(nowMs)
-        .take(skippableWindows)
-        .find((one) => startMs === null || one.startMs === startMs)
-      if (window === undefined)
-        throw new PromhiveError('BAD_REQUEST', `cannot skip: none of the next ${skippableWindows} windows starts then`)
+      const timetable = new Timetable(schedule, calendar, this.#silencesOf(this.#occurrenceIds().get(id)), nowMs)
+      const windows = chosenWindows(timetable, choice)
 
-      const occurrence = occurrenceOf(schedule, window)
-      // A skipped window is stored as an expired silence, which needs room
-      if (this.#store.version(occurrence.id) === null) this.#store.check({ ...occurrence, id: '' })
-      const known = this.#store.version(occurrence.id) ?? meshOf(occurrence, this.#keptUntilMs(calendar, window))
-      if (silenceState(known.silence, nowMs) !== 'expired') await this.#store.put(expired(known, nowMs))
-      await this.#updateDue()
-      return this.#plannedWindow(id, window)
+      const occurrences = windows.flatMap((window) => {
+        const unexpired = timetable.unexpired(window).map((one) => this.#store.version(one.id)!)
+        const own = occurrenceOf(schedule, window)
+        if (this.#store.version(own.id) !== null || window.endMs <= nowMs) return unexpired
+        // A skipped window is stored as an expired silence, which needs room
+        this.#store.check({ ...own, id: '' })
+        return [...unexpired, meshOf(own, this.#keptUntilMs(calendar, window))]
+      })
+      const { warnings } = await this.#save(occurrences.map((one) => expired(one, nowMs)))
+
+      const others = this.#unexpiredSilences()
+      const skipped = windows.map((window) => ({ ...timetable.planned(window), state: 'skipped' as const }))
+      return { windows: listed(skipped, schedule, others), warnings }
     })
   }
 
-  end(id: string): Promise<void> {
-    return this.#inOrder(async () => {
-      const schedule = this.#scheduleOf(id) ?? notFound(id)
-      const keptUntilMs = nsToMs(this.#store.version(id)!.expiresAtNs)
-      await this.#store.put(meshOf(endedRecordOf(schedule, this.#options.clock.nowMs()), keptUntilMs))
-      await this.#updateDue()
+  end(id: string): Promise<Warnings> {
+    return this.#tasks.run(async () => {
+      if (this.#scheduleOf(id) === null) notFound(id)
+      return this.#save([this.#ended(this.#store.version(id)!)])
     })
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
     this.#unsubscribe()
-    await this.#queue
+    await this.update()
     this.#timer?.cancel()
   }
 
-  #inOrder<T>(task: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(task)
-    this.#queue = result.catch(() => {})
-    return result
+  /** The calendar of a new schedule. @param matchers null if they are unknown. */
+  async #checked(timing: Timing, matchers: readonly Matcher[] | null): Promise<Calendar> {
+    const calendar = await this.#calendarOf(timing)
+    calendar.check(this.#options.clock.nowMs())
+    const warning = shortBreakWarning(calendar.longestBreakMs(), matchers, this.#currentTrees())
+    if (warning?.isSerious) throw new PromhiveError('BAD_REQUEST', `invalid schedule: ${warning.text}`)
+    return calendar
+  }
+
+  /** Stores a user's change, and updates the occurrences. */
+  async #save(versions: readonly MeshSilence[]): Promise<Warnings> {
+    const areDurable = await Promise.all(versions.map((mesh) => this.#store.put(mesh)))
+    await this.#updateDue()
+    return { warnings: areDurable.includes(false) ? [notSaved] : [] }
+  }
+
+  #ended(record: MeshSilence): MeshSilence {
+    const { clock, tenantLabel } = this.#options
+    const ended = endedRecordOf(record.silence, clock.nowMs(), tenantLabel?.() ?? '')
+    return meshOf(ended, Math.min(nsToMs(record.expiresAtNs), ended.updatedAtMs + scheduleLimits.endedKeptMs))
   }
 
   async #updateDue(): Promise<void> {
@@ -190,7 +219,13 @@ export class Scheduler implements Schedules {
     this.#changed.clear()
     for (const [id, { madeMs, dueMs }] of this.#plans) if (nowMs >= dueMs || nowMs < madeMs) due.add(id)
 
+    const trees = this.#currentTrees()
+    if (trees.length !== this.#trees.length || trees.some((tree, i) => tree !== this.#trees[i]))
+      for (const id of this.#plans.keys()) due.add(id)
+    this.#trees = trees
+
     if (due.size > 0) await this.#updateInSlices([...due])
+    this.#report([...this.#plans].flatMap(([id, { warnings }]) => warnings.map((one) => ({ ...one, id }))))
 
     this.#timer?.cancel()
     if (this.#plans.size === 0 && this.#problems.size === 0) return
@@ -200,12 +235,7 @@ export class Scheduler implements Schedules {
 
   async #updateInSlices(ids: readonly string[]): Promise<void> {
     const { clock } = this.#options
-    const nowMs = clock.nowMs()
-    const unexpired = this.#store.all().filter((silence) => silenceState(silence, nowMs) !== 'expired')
-    const occurrenceIds = Map.groupBy(
-      unexpired.map(({ id }) => id),
-      (id) => parseOccurrenceId(id)?.scheduleId,
-    )
+    const occurrenceIds = this.#occurrenceIds()
 
     // Together, so that their changes share one write to the disk
     const updateAll = (some: readonly string[]): Promise<unknown> =>
@@ -233,59 +263,70 @@ export class Scheduler implements Schedules {
     }
   }
 
-  /** @param occurrenceIds those of the schedule that have not expired. */
   async #update(id: string, occurrenceIds: readonly string[]): Promise<void> {
     const stored = this.#store.version(id)
     // An occurrence may arrive before its record
-    const record = stored === null ? null : readRecord(stored.silence)
-    if (record === null || record.kind === 'unknown') return
-
-    if (record.kind === 'ended') {
-      await Promise.all(occurrenceIds.map((one) => this.#confine(one, null)))
-      return
-    }
-
-    const calendar = await this.#calendarOf(record.schedule)
-    const nowMs = this.#options.clock.nowMs()
-    const windows = calendar.windows(nowMs).take(plannedWindows).toArray()
-    const windowAt = (startMs: number): Window | null =>
-      windows.find((window) => window.startMs === startMs) ?? calendar.windowAt(startMs)
-    await Promise.all([
-      ...occurrenceIds.map((one) => this.#confine(one, windowAt(parseOccurrenceId(one)!.startMs))),
-      this.#createOccurrences(record.schedule, calendar, nowMs),
-    ])
-
-    const boundariesMs = windows.flatMap(({ startMs, endMs }) => [startMs, endMs]).filter((ms) => ms > nowMs)
-    if (windows.length > 0) this.#plans.set(id, { windows, madeMs: nowMs, dueMs: smallest(boundariesMs) })
+    if (stored === null) return
+    const record = readRecord(stored.silence)
+    if (record.kind === 'running') await this.#updateRunning(record.schedule, occurrenceIds)
+    else if (record.kind === 'ended') await this.#updateEnded(stored, occurrenceIds)
   }
 
-  async #confine(id: string, window: Window | null): Promise<void> {
-    const { clock, logger } = this.#options
-    const mesh = this.#store.version(id)
-    if (mesh === null || silenceState(mesh.silence, clock.nowMs()) === 'expired') return
-    const next = confined(mesh, window, clock.nowMs())
-    if (next === null) return
-    if (window !== null)
-      logger.warn({ silence: id }, 'A scheduled silence is cut back to its window: add another silence to mute longer')
-    await this.#store.put(next)
+  async #updateEnded(record: MeshSilence, occurrenceIds: readonly string[]): Promise<void> {
+    const nowMs = this.#options.clock.nowMs()
+    const versions = this.#unexpired(occurrenceIds).map((mesh) => cancelled(mesh, nowMs))
+    // Release 0.9 keeps an ended record whole, and for ever
+    const isKeptTooLong = nsToMs(record.expiresAtNs) > record.silence.updatedAtMs + scheduleLimits.endedKeptMs
+    if (isKeptTooLong) versions.push(this.#ended(record))
+    await Promise.all(versions.map((mesh) => this.#store.put(mesh)))
+  }
+
+  async #updateRunning(schedule: Schedule, occurrenceIds: readonly string[]): Promise<void> {
+    const calendar = await this.#calendarOf(schedule)
+    const nowMs = this.#options.clock.nowMs()
+    const timetable = new Timetable(schedule, calendar, this.#silencesOf(occurrenceIds), nowMs)
+    const overdueIds = timetable.overdue().map(({ id }) => id)
+    const changed = this.#unexpired(occurrenceIds).flatMap((mesh) =>
+      overdueIds.includes(mesh.silence.id) ? expired(mesh, nowMs) : (this.#confined(mesh, schedule, nowMs) ?? []),
+    )
+    const created = this.#missingOccurrences(schedule, timetable, nowMs)
+    await Promise.all([...changed, ...created].map((mesh) => this.#store.put(mesh)))
+
+    const ids = new Set([...occurrenceIds, ...created.map(({ silence }) => silence.id)])
+    const updated = new Timetable(schedule, calendar, this.#silencesOf([...ids]), nowMs)
+    const plan = planOf(schedule, updated, this.#trees, nowMs)
+    if (plan.next.length > 0) this.#plans.set(schedule.id, plan)
+  }
+
+  /** Null if the occurrence is within its window. */
+  #confined(mesh: MeshSilence, schedule: Schedule, nowMs: number): MeshSilence | null {
+    const { id } = mesh.silence
+    const next = confined(mesh, windowOfOccurrence(id, schedule), nowMs)
+    const message = 'A scheduled silence is cut back to its window: add another silence to mute longer'
+    if (next !== null) this.#options.logger.warn({ silence: id }, message)
+    return next
   }
 
   /**
-   * Creates all occurrences up to the first one that is pending. It looks only a few windows ahead, or a client that
-   * expires every silence would get new ones for ever, beyond all limits.
+   * The occurrences to create, up to the first pending window. It looks only a few windows ahead, or a client that
+   * expires every silence would get new ones for ever, beyond all limits. Also keeps the skips of these windows.
    */
-  async #createOccurrences(schedule: Schedule, calendar: Calendar, nowMs: number): Promise<void> {
-    const writes: Promise<void>[] = []
+  #missingOccurrences(schedule: Schedule, timetable: Timetable, nowMs: number): MeshSilence[] {
+    const { calendar } = timetable
+    const missing: MeshSilence[] = []
     for (const window of calendar.windows(Math.max(nowMs, schedule.createdAtMs)).take(plannedWindows)) {
-      const occurrence = occurrenceOf(schedule, window)
-      const known = this.#store.version(occurrence.id)
-      const isSkipped = known !== null && silenceState(known.silence, nowMs) === 'expired'
-      if (known === null) writes.push(this.#store.put(meshOf(occurrence, this.#keptUntilMs(calendar, window))))
+      const { state } = timetable.planned(window)
       // The retention of an expired occurrence may end before its window, and a peer would then create it again
-      if (isSkipped) this.#store.keepUntil(occurrence.id, window.endMs)
-      else if (window.startMs > nowMs) break
+      for (const known of timetable.occurrences(window))
+        if (silenceState(known, nowMs) === 'expired') this.#store.keepUntil(known.id, window.endMs)
+      if (state === 'skipped') continue
+
+      const own = occurrenceOf(schedule, window)
+      if (this.#store.version(own.id) === null) missing.push(meshOf(own, this.#keptUntilMs(calendar, window)))
+      const hasBegun = state === 'active' || (window.startMs <= nowMs && timetable.unexpired(window).length === 0)
+      if (!hasBegun) break
     }
-    await Promise.all(writes)
+    return missing
   }
 
   /** Frequent windows are kept for less than the retention, or they would fill the list and the memory. */
@@ -318,19 +359,41 @@ export class Scheduler implements Schedules {
     return record?.kind === 'running' ? record.schedule : null
   }
 
-  #planned(schedule: Schedule): PlannedSchedule {
-    const windows = this.#plans.get(schedule.id)?.windows ?? []
-    return { ...schedule, next: windows.map((window) => this.#plannedWindow(schedule.id, window)) }
+  /** The ids of all known occurrences, by the id of their schedule. */
+  #occurrenceIds(): ReadonlyMap<string | undefined, readonly string[]> {
+    const ids = this.#store.versions().map(({ mesh }) => mesh.silence.id)
+    return Map.groupBy(ids, (id) => parseOccurrenceId(id)?.scheduleId)
   }
 
-  #plannedWindow(scheduleId: string, window: Window): PlannedWindow {
-    const silenceId = occurrenceId(scheduleId, window.startMs)
-    const known = this.#store.version(silenceId)
-    const state = known === null ? 'pending' : silenceState(known.silence, this.#options.clock.nowMs())
-    return { ...window, silenceId, state: state === 'expired' ? 'skipped' : state }
+  #silencesOf(ids: readonly string[] = []): Silence[] {
+    return ids.flatMap((id) => this.#store.version(id)?.silence ?? [])
   }
-}
 
-export function notFound(id: string): never {
-  throw new PromhiveError('NOT_FOUND', 'schedule not found', { id })
+  #unexpired(ids: readonly string[]): MeshSilence[] {
+    const nowMs = this.#options.clock.nowMs()
+    return ids
+      .flatMap((id) => this.#store.version(id) ?? [])
+      .filter(({ silence }) => silenceState(silence, nowMs) !== 'expired')
+  }
+
+  /** The silences that could mute a skipped window. */
+  #unexpiredSilences(): Silence[] {
+    const nowMs = this.#options.clock.nowMs()
+    return [...this.#store.all().filter((silence) => silenceState(silence, nowMs) !== 'expired')]
+  }
+
+  #currentTrees(): Route[] {
+    return this.#routes().filter(({ parent }) => parent === null)
+  }
+
+  #planned(schedule: Schedule, silences: readonly Silence[]): PlannedSchedule {
+    const { next = [], skipped = [], warnings = [] } = this.#plans.get(schedule.id) ?? {}
+    const problem = this.#problems.get(schedule.id)
+    return {
+      ...schedule,
+      next: listed(next, schedule, silences),
+      skipped: listed(skipped, schedule, silences),
+      warnings: problem === undefined ? warnings.map(({ text }) => text) : [problem],
+    }
+  }
 }

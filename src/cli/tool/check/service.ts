@@ -28,8 +28,9 @@ import { checkWebConfig } from './web-config.ts'
 /**
  * @param given flags of `promhive serve`. If there are none, those of the service are used, and this process takes on
  * its user.
+ * @param isStrict also fails for time zones that tzdata lacks. These must not prevent a reload or an upgrade.
  */
-export function checkService(given: readonly string[], io: CheckIo): ExitCode {
+export function checkService(given: readonly string[], io: CheckIo, { isStrict = false } = {}): ExitCode {
   const hasFlags = given.length > 0
   const environment = hasFlags ? ownEnvironment() : enterService(io)
   const used = new Set<string>()
@@ -41,7 +42,7 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   // A mistake in an environment file may be the cause of an error, so it is reported in either case
   let exitCode: ExitCode
   try {
-    exitCode = checkFiles(hasFlags ? given : argumentsIn(environment), { env, files: environment.files }, io)
+    exitCode = checkFiles(hasFlags ? given : argumentsIn(environment), { env, files: environment.files, isStrict }, io)
   } finally {
     const { errors, warnings } = syntaxFindings(environment.files, used)
     warnOf(warnings, io)
@@ -60,9 +61,9 @@ function warnOf(warnings: readonly string[], io: CheckIo): void {
   for (const warning of warnings) io.printError(`WARNING: ${warning}`)
 }
 
-type Variables = Readonly<{ env: Environment; files: ServiceEnvironment['files'] }>
+type CheckOptions = Readonly<{ env: Environment; files: ServiceEnvironment['files']; isStrict: boolean }>
 
-function checkFiles(words: readonly string[], { env, files }: Variables, io: CheckIo): ExitCode {
+function checkFiles(words: readonly string[], { env, files, isStrict }: CheckOptions, io: CheckIo): ExitCode {
   const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
   if (parsed.kind !== 'flags')
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
@@ -92,7 +93,8 @@ function checkFiles(words: readonly string[], { env, files }: Variables, io: Che
   if (loaded.retention !== undefined)
     report(loaded.retention.file, shortWindowWarnings(loaded.retention.rules, loaded.groups, settings.promql), [])
   for (const file of named(flags['alertmanager.config.file'])) {
-    const { warnings, variables } = checkAlertmanagerFiles(flags, source)
+    const { warnings, unknownZones, variables } = checkAlertmanagerFiles(flags, source)
+    if (isStrict && unknownZones.length > 0) throw new PromhiveError('CONFIG_INVALID', unknownZones.join('\n'))
     report(file, warnings, variables.secretNames)
   }
 

@@ -55,7 +55,7 @@ function layoutAt(bytes: Buffer, start: number, timeBytes: number) {
  * time.
  */
 function parseRule(text: string): TimeZone | null {
-  const match = /^(<.*?>|[a-z]+)([-+\d:]+)(<.*?>|[a-z]+)([-+\d:]*),M([^,]+),M([^,]+)$/i.exec(text)
+  const match = /^(<.*?>|[a-z]+)([-+\d:]+)(<.*?>|[a-z]+)([-+\d:]*),([^,]+),([^,]+)$/i.exec(text)
   if (match === null) return null
   const standard = { name: match[1]!.replace(/[<>]/g, ''), seconds: 0 - secondsOf(match[2]!) }
   const summer = {
@@ -70,12 +70,26 @@ function parseRule(text: string): TimeZone | null {
   }
 }
 
-/** @param text `month.week.weekday/time`, where week 5 is the last one. */
+/** @param text `date/time`, or only the date for 02:00. */
 function changeMs(text: string, year: number, before: ClockOffset): number {
   const [date = '', time = '2'] = text.split('/')
-  const [month = 1, week = 1, weekday = 0] = date.split('.').map(Number)
-  const weekMs = week === 5 ? Date.UTC(year, month, -6) : Date.UTC(year, month - 1, 7 * week - 6)
-  return weekMs + ((weekday - new Date(weekMs).getUTCDay() + 7) % 7) * dayMs + (secondsOf(time) - before.seconds) * 1000
+  return midnightMs(date, year) + (secondsOf(time) - before.seconds) * 1000
+}
+
+/**
+ * @param date `Mmonth.week.weekday`, where week 5 is the last one; `Jday`, which counts from 1 and omits 29 February; or
+ *   a day that counts from 0.
+ */
+function midnightMs(date: string, year: number): number {
+  if (date.startsWith('M')) {
+    const [month = 1, week = 1, weekday = 0] = date.slice(1).split('.').map(Number)
+    const weekMs = week === 5 ? Date.UTC(year, month, -6) : Date.UTC(year, month - 1, 7 * week - 6)
+    return weekMs + ((weekday - new Date(weekMs).getUTCDay() + 7) % 7) * dayMs
+  }
+  if (!date.startsWith('J')) return Date.UTC(year, 0, 1 + Number(date))
+  const day = Number(date.slice(1))
+  const daysBeforeMarch = 59
+  return day <= daysBeforeMarch ? Date.UTC(year, 0, day) : Date.UTC(year, 2, day - daysBeforeMarch)
 }
 
 function secondsOf(text: string): number {

@@ -10,7 +10,7 @@ import type { ReceiverTest } from '../../../alerting/alertmanager/notifying/rece
 import type { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
 import type { Route } from '../../../alerting/alertmanager/routing/route.ts'
 import type { ConfigOwner } from '../../../alerting/alertmanager/routing/tenancy.ts'
-import type { Schedules } from '../../../alerting/alertmanager/schedules/scheduler.ts'
+import type { Schedules } from '../../../alerting/alertmanager/schedules/schedules.ts'
 import type { Peer, Silences } from '../../../alerting/alertmanager/shared-state.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 

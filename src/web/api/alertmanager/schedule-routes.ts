@@ -1,6 +1,7 @@
 // /api/promhive/schedules, an extension of Promhive: silences that repeat (protocols/http/schedules.ts).
 import type { Timing } from '../../../../protocols/alertmanager/schedule.ts'
 import {
+  isDay,
   schedulePath,
   schedulePreviewPath,
   scheduleSkipPath,
@@ -8,12 +9,19 @@ import {
   type Recurrence,
   type SchedulePreviewResponse,
   type ScheduleResponse,
+  type ScheduleWarnings,
+  type SkipResponse,
   type WindowResponse,
   type WindowTimes,
 } from '../../../../protocols/http/schedules.ts'
 import { printMatchers } from '../../../alerting/alertmanager/matching/matchers.ts'
 import type { Window } from '../../../alerting/alertmanager/schedules/calendar.ts'
-import type { PlannedSchedule, PlannedWindow } from '../../../alerting/alertmanager/schedules/scheduler.ts'
+import type {
+  ListedWindow,
+  PlannedSchedule,
+  Warnings,
+  WindowChoice,
+} from '../../../alerting/alertmanager/schedules/schedules.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { parseDuration, printDuration } from '../../../core/model/duration.ts'
 import { labelsToObject } from '../../../core/model/labels.ts'
@@ -21,8 +29,8 @@ import { momentOf } from '../../../core/model/moment.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { JsonObject, readJson } from './json-body.ts'
-import { apiTime, empty, json } from './responses.ts'
-import { authorOf, matcherJson, readMatchers } from './silence-routes.ts'
+import { apiTime, json } from './responses.ts'
+import { authorOf, endSchedule, matcherJson, readMatchers } from './silence-routes.ts'
 
 /** Enough for a list of all minutes and hours. */
 const cronLengthMax = 500
@@ -41,8 +49,8 @@ export function scheduleRoutes(backend: AlertmanagerBackend): Route[] {
       ...reading,
       path: `/${schedulePreviewPath}`,
       handler: async ({ form }) => {
-        const windows = await schedules.preview(readTiming((name) => form.first(name) ?? ''))
-        return json({ next: windows.map(timesJson) } satisfies SchedulePreviewResponse)
+        const preview = await schedules.preview(readTiming((name) => form.first(name) ?? ''))
+        return json({ next: preview.next.map(timesJson), ...warningsJson(preview) } satisfies SchedulePreviewResponse)
       },
     },
     {
@@ -59,10 +67,12 @@ export function scheduleRoutes(backend: AlertmanagerBackend): Route[] {
       label: `/${scheduleSkipPath('{id}')}`,
       ownBody: true,
       handler: async (request) => {
-        const startsAt = new JsonObject(await readJson(request, 'window'), 'window', '').time('startsAt')
-        const window = await schedules.skip(request.parameters['id']!, startsAt?.ms ?? null)
-        request.audited['silence'] = window.silenceId
-        return json(windowJson(window))
+        const choice = readChoice(new JsonObject(await readJson(request, 'window'), 'window', ''))
+        const skipped = await schedules.skip(request.parameters['id']!, choice)
+        request.audited['silence'] = skipped.windows.map(({ silenceId }) => silenceId).join(',')
+        const [first, ...others] = skipped.windows.map(windowJson)
+        const alsoSkipped = others.length > 0 && { alsoSkipped: others }
+        return json({ ...first!, ...alsoSkipped, ...warningsJson(skipped) } satisfies SkipResponse)
       },
     },
     {
@@ -70,10 +80,7 @@ export function scheduleRoutes(backend: AlertmanagerBackend): Route[] {
       methods: ['DELETE'],
       path: `/${schedulePath(':id')}`,
       label: `/${schedulePath('{id}')}`,
-      handler: async ({ parameters }) => {
-        await schedules.end(parameters['id']!)
-        return empty()
-      },
+      handler: ({ parameters }) => endSchedule(backend, parameters['id']!),
     },
   ]
 }
@@ -99,6 +106,13 @@ async function add({ schedules, matcherMode }: AlertmanagerBackend, request: Api
   return schedule
 }
 
+function readChoice(fields: JsonObject): WindowChoice {
+  const text = fields.text('startsAt')
+  if (isDay(text)) return { kind: 'day', day: text }
+  const start = fields.time('startsAt')
+  return start === null ? { kind: 'next' } : { kind: 'start', startMs: start.ms }
+}
+
 /** @param textOf returns '' for a missing field. */
 function readTiming(textOf: (name: keyof Recurrence) => string): Timing {
   const cron = textOf('cron').trim()
@@ -122,8 +136,11 @@ const timesJson = ({ startMs, endMs }: Window): WindowTimes => ({
   endsAt: timeJson(endMs),
 })
 
-function windowJson(window: PlannedWindow): WindowResponse {
-  return { ...timesJson(window), silenceID: window.silenceId, state: window.state }
+const warningsJson = ({ warnings }: Warnings): ScheduleWarnings => (warnings.length > 0 ? { warnings } : {})
+
+function windowJson(window: ListedWindow): WindowResponse {
+  const { silenceId, state, stillMutedBy } = window
+  return { ...timesJson(window), silenceID: silenceId, state, ...(stillMutedBy.length > 0 && { stillMutedBy }) }
 }
 
 function scheduleJson(schedule: PlannedSchedule): ScheduleResponse {
@@ -141,5 +158,7 @@ function scheduleJson(schedule: PlannedSchedule): ScheduleResponse {
     comment,
     ...(Object.keys(annotations).length > 0 && { annotations }),
     next: schedule.next.map(windowJson),
+    ...(schedule.skipped.length > 0 && { skipped: schedule.skipped.map(windowJson) }),
+    ...warningsJson(schedule),
   }
 }

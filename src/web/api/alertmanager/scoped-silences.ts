@@ -1,6 +1,6 @@
 // The silences and schedules as a tenant sees them. It sees those that name it, and changes those that can mute no
 // other tenant.
-import { notFound, type Schedules } from '../../../alerting/alertmanager/schedules/scheduler.ts'
+import { notFound, type Schedules } from '../../../alerting/alertmanager/schedules/schedules.ts'
 import type { Silence } from '../../../alerting/alertmanager/shared-state.ts'
 import { listedValues } from '../../../alerting/alertmanager/silence-tenants.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -54,13 +54,13 @@ export function scopedSchedules(schedules: Schedules, scope: Scope): Schedules {
       }),
     preview: (timing) => schedules.preview(timing),
     add: async (draft) => schedules.add({ ...draft, matchers: narrowed(draft.matchers, scope) }),
-    async skip(id, startMs) {
+    async skip(id, choice) {
       await demandOwn(id)
-      return schedules.skip(id, startMs)
+      return schedules.skip(id, choice)
     },
     async end(id) {
       await demandOwn(id)
-      await schedules.end(id)
+      return schedules.end(id)
     },
   }
 }

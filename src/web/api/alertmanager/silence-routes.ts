@@ -1,5 +1,5 @@
 // /api/v2/silences and /api/v2/silence/{id}. Source: alertmanager api/v2/api.go, api/v2/compat.go, openapi.yaml.
-import { isScheduleId } from '../../../../protocols/http/schedules.ts'
+import { isScheduleId, type ScheduleWarnings } from '../../../../protocols/http/schedules.ts'
 import { isLabelName, printMatchers, type MatcherMode } from '../../../alerting/alertmanager/matching/matchers.ts'
 import {
   silenceState,
@@ -11,6 +11,7 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import { labelsToObject, quote } from '../../../core/model/labels.ts'
 import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
 import { momentOf } from '../../../core/model/moment.ts'
+import type { ApiResponse } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import { apiTime, empty, flagOf, json, missingValue, wrongType } from './responses.ts'
@@ -71,13 +72,18 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       handler: async ({ parameters }) => {
         const id = idOf(parameters['id']!)
         // `silence add --schedule` prints the id of a schedule, which users then give to `silence expire`
-        if (isScheduleId(id)) await backend.schedules.end(id)
-        else if (silences.get(id) === null) return empty(404)
-        else await silences.expire(id)
+        if (isScheduleId(id)) return endSchedule(backend, id)
+        if (silences.get(id) === null) return empty(404)
+        await silences.expire(id)
         return empty()
       },
     },
   ]
+}
+
+export async function endSchedule({ schedules }: AlertmanagerBackend, id: string): Promise<ApiResponse> {
+  const { warnings } = await schedules.end(id)
+  return warnings.length === 0 ? empty() : json({ warnings } satisfies ScheduleWarnings)
 }
 
 /** A client can write any name into the request, so the authenticated name replaces it. */

@@ -1,6 +1,7 @@
 // /api/v2/status, /api/v2/receivers, /api/promhive/notices, the remaining response of API v1, and the endpoints for
 // managing the process.
 // Source: alertmanager api/v2/api.go, api/v1_deprecation_router.go, httpserver/httpserver.go.
+import { describeZoneData } from '../../../core/base/time-zone.ts'
 import { labelsFromObject } from '../../../core/model/labels.ts'
 import { momentOf } from '../../../core/model/moment.ts'
 import { matchesAll } from '../../../alerting/alertmanager/matching/matchers.ts'
@@ -32,6 +33,7 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
     return {
       cluster,
       config: { original: backend.configYaml },
+      timeZoneData: describeZoneData(),
       uptime: apiTime(momentOf(backend.startedMs)),
       versionInfo: { branch, buildDate, buildUser, goVersion, revision, version },
     }

@@ -239,6 +239,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     GOMAXPROCS: described(integer, 'Number of threads: the main thread and the storage workers.'),
     GOMEMLIMIT: integer,
     ...fields(text, 'GOGC GODEBUG storageRetention'),
+    'timeZoneData?': described(text, 'Where time zones come from, and the version of that data.'),
   }),
   PrometheusVersion: record({
     ...fields(text, 'version revision branch buildUser buildDate'),

@@ -2,6 +2,7 @@
 import type { HistoryOverview } from '../../../../protocols/http/history-responses.ts'
 import type { MonitorsStatus } from '../../../../protocols/http/monitor-responses.ts'
 import type { BuildInfoData, RuntimeInfoData, TsdbStatusData } from '../../../../protocols/http/prometheus-responses.ts'
+import { describeZoneData } from '../../../core/base/time-zone.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { MetricFamily } from '../../../core/base/metrics.ts'
 import { labelsKey, type Labels } from '../../../core/model/labels.ts'
@@ -141,6 +142,7 @@ function processRoutes({ backend: { status }, options }: Edge): ApiRoute[] {
           GOGC: info.gogc,
           GODEBUG: info.godebug,
           storageRetention: info.storageRetention,
+          timeZoneData: describeZoneData(),
         }
         return success(data)
       },

@@ -13,6 +13,7 @@ import { ConfigView } from './status/config-view.tsx'
 type Status = Readonly<{
   cluster: Readonly<{ name?: string; status: string; peers: readonly Readonly<{ name: string; address: string }>[] }>
   config: Readonly<{ original: string }>
+  timeZoneData: string
   uptime: string
   versionInfo: Readonly<Record<string, string>>
 }>
@@ -20,7 +21,7 @@ type Status = Readonly<{
 export default function AlertmanagerStatusPage() {
   const { answer } = useApi<Status>('api/v2/status', {}, 10_000)
   if (answer === null) return <PageHeader title="Status" />
-  const { cluster, config, uptime, versionInfo } = answer.data
+  const { cluster, config, timeZoneData, uptime, versionInfo } = answer.data
   const isStandalone = cluster.status === 'disabled'
   return (
     <>
@@ -44,6 +45,7 @@ export default function AlertmanagerStatusPage() {
           compatible with Alertmanager {versionInfo['version']}
         </KeyFigure>
       </KeyFigures>
+      <p class="hint">Time zone data: {timeZoneData}</p>
       {cluster.peers.length > 0 && (
         <section>
           <h2>Peers</h2>

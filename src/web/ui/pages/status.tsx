@@ -67,6 +67,7 @@ export default function StatusPage() {
                 ['Host name', info.hostname],
                 ['Working directory', <code>{info.CWD}</code>],
                 ['Server time', timeText(Date.parse(info.serverTime))],
+                ['Time zone data', info.timeZoneData],
               ]}
             />
           </section>

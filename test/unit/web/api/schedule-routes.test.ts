@@ -40,6 +40,7 @@ it('answers mistakes with their reason, and stores nothing', async () => {
   expect(await post({ cron: null })).toContain('cron in body is required')
   expect(await post({ duration: '0s' })).toContain('above 0')
   expect(await post({ duration: '2' })).toContain('duration')
+  expect(await post({ duration: '23h59m' })).toContain('group_interval of 5m')
   expect(await post({ matchers: [] })).toContain('matchers in body is required')
   expect(await rig.ask('GET', `${path}/preview?cron=@daily&duration=1d`)).toMatchObject({
     status: 400,
@@ -57,9 +58,9 @@ it('restricts a tenant to its own schedules', async () => {
 
   await expect(tenant('bank').add(scheduleDraft({ matchers: own.matchers }))).rejects.toThrow('may only silence')
   await expect(tenant('bank').end(own.id)).rejects.toThrow('not found')
-  await expect(tenant('bank').skip(own.id, null)).rejects.toThrow('not found')
+  await expect(tenant('bank').skip(own.id, { kind: 'next' })).rejects.toThrow('not found')
   await expect(tenant('bank').end(shared.id)).rejects.toThrow('also covers other tenants')
-  await expect(tenant('bank').skip(shared.id, null)).rejects.toThrow('also covers other tenants')
+  await expect(tenant('bank').skip(shared.id, { kind: 'next' })).rejects.toThrow('also covers other tenants')
   await tenant('shop').end(own.id)
   expect(await rig.schedules.list()).toMatchObject([{ id: shared.id }])
 })
@@ -88,7 +89,7 @@ it('amtool adds, lists, skips and ends a schedule', async () => {
   await addSchedule(['instance=db-1'], flags, session)
   const id = output.slice(0, 36)
   // The same command twice skips one window
-  for (const start of ['', '', '2026-01-11T02:00:00+01:00']) await skipWindow(id, start, session)
+  for (const start of ['', '', '2026-01-11', '2026-01-11T02:00:00+01:00']) await skipWindow(id, start, session)
   await listSchedules({ quiet: false, isJson: false }, session)
   await endSchedules([id], session)
   await expect(endSchedules([id], session)).rejects.toThrow('there is no schedule')
@@ -98,9 +99,12 @@ it('amtool adds, lists, skips and ends a schedule', async () => {
     '! Mutes Sun 2026-01-11 02:00 CET to Sun 2026-01-11 04:00 CET',
     'Skipped Sun 2026-01-04 02:00 CET to Sun 2026-01-04 04:00 CET',
     'Skipped Sun 2026-01-04 02:00 CET to Sun 2026-01-04 04:00 CET',
+    '! That window had already been skipped. To skip a later one, give its day as --start',
     'Skipped Sun 2026-01-11 02:00 CET to Sun 2026-01-11 04:00 CET',
-    'ID|Matchers|Schedule|Window|Created By|Comment|',
-    'ID|instance="db-1"|0 2 * * SUN for 2h, Europe/Berlin, until 2026-01-11|Sun 2026-01-04 02:00 CET (skipped)|ann|backup|',
+    'Skipped Sun 2026-01-11 02:00 CET to Sun 2026-01-11 04:00 CET',
+    '! That window had already been skipped. To skip a later one, give its day as --start',
+    'ID|Matchers|Schedule|Window|Created By|Comment|Later Skips|',
+    'ID|instance="db-1"|0 2 * * SUN for 2h, Europe/Berlin, until 2026-01-11|Sun 2026-01-04 02:00 CET (skipped)|ann|backup|Sun 2026-01-11 02:00 CET|',
     '',
   ])
 })

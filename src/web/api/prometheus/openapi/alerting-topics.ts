@@ -246,7 +246,7 @@ export const alertmanager: ApiTopic = {
       path: '/alertmanager/api/promhive/schedules',
       right: 'read',
       summary: 'List schedules',
-      description: 'Each has its next three windows, including a current one.',
+      description: 'Each has its next three windows, including a current one, and any skips and warnings.',
       response: bareJson(listOf(typeNamed('ScheduleResponse'))),
     },
     {
@@ -271,10 +271,11 @@ export const alertmanager: ApiTopic = {
       needs: '--web.enable-silences',
       summary: 'Skip a window of a schedule',
       description:
-        '`startsAt` chooses one of the next 100 windows. The body `{}` skips the current or else the next one.',
+        '`startsAt` chooses among the next 100 windows, by the start or by a day such as `2027-03-01`. The body `{}` ' +
+        'skips the current or else the next one.',
       parameters: [scheduleId],
       body: bareJson(typeNamed('SkipRequest')),
-      response: bareJson(typeNamed('WindowResponse')),
+      response: bareJson(typeNamed('SkipResponse')),
     },
     {
       methods: ['DELETE'],
@@ -282,7 +283,7 @@ export const alertmanager: ApiTopic = {
       right: 'silence',
       needs: '--web.enable-silences',
       summary: 'End a schedule',
-      description: 'Also ends its current window.',
+      description: 'Also ends its current window. If the disk cannot be written, the response has `warnings`.',
       parameters: [scheduleId],
       response: {},
     },

@@ -1,3 +1,4 @@
+import { Cron } from 'croner'
 import { expect, it } from 'vitest'
 import { Calendar } from '../../../../../src/alerting/alertmanager/schedules/calendar.ts'
 import { scheduleDraft } from '../../../../support/alertmanager/schedules.ts'
@@ -42,9 +43,56 @@ it.each([
   [{ cron: '0 0 2 * * SUN' }, 'use minute, hour, day'],
   [{ cron: '2028-01-01T02:00:00' }, 'use minute, hour, day'],
   [{ cron: '0 25 * * *' }, 'Invalid value for hour'],
-  [{ timezone: 'Berlin' }, 'unknown time zone'],
+  [{ cron: '0 2 * * FRI-MON' }, 'write "0 2 * * FRI-SAT,SUN-MON"'],
+  [{ cron: '0 22-6 * NOV-JAN *' }, 'write "0 22-23,0-6 * NOV-DEC,JAN *"'],
+  [{ cron: '0 2 * March Sunday' }, 'write "0 2 * MAR SUN"'],
+  [{ cron: '0/15 2/6 * * *' }, 'write "*/15 2-23/6 * * *"'],
+  [{ timezone: 'Berlin' }, 'unknown time zone "Berlin": use Europe/Berlin'],
+  [{ timezone: 'europe/berlin' }, 'use Europe/Berlin'],
+  [{ timezone: 'Europe/berlin' }, 'use Europe/Berlin'],
+  [{ timezone: 'BST' }, 'use Europe/London or Asia/Dhaka'],
+  [{ timezone: 'JST' }, 'use Asia/Tokyo'],
 ])('refuses %j', (timing, why) => expect(() => check(timing)).toThrow(why))
 
 it('accepts whole days in a row, if a break follows', () => {
   expect(() => check({ ...berlin, cron: '0 0 * * SAT,SUN', durationMs: 24 * hourMs })).not.toThrow()
+})
+
+it.each([
+  ['0 * * * MON-FRI', hourMs, 48 * hourMs],
+  ['* 2-3 * * *', 60_000, 22 * hourMs],
+  ['0 0 1 * *', 24 * hourMs, 30 * 24 * hourMs],
+])('accepts %s on every day of the week', (cron, durationMs, breakMs) => {
+  const calendar = new Calendar(scheduleDraft({ cron, durationMs }))
+  for (let day = 1; day <= 7; day++) expect(() => calendar.check(Date.UTC(2027, 0, day, 15))).not.toThrow()
+  expect(calendar.longestBreakMs()).toBe(breakMs)
+})
+
+it.each([
+  ['0 2 1-7 * SUN', expect.stringContaining('SUN#1 as the weekday')],
+  ['0 2 15-21 * TUE', expect.stringContaining('TUE#3 as the weekday')],
+  ['0 2 * * SUN#1', null],
+  ['@weekly', null],
+])('warns of a day together with a weekday: %s', (cron, warning) => {
+  expect(new Calendar(scheduleDraft({ cron })).cron.warning()).toEqual(warning)
+})
+
+// Release 0.9 lets the library apply the time zone, and peers must agree on the windows
+it.each([
+  ['Europe/Berlin', '2027-03-28T01:00Z'],
+  ['Europe/Berlin', '2027-10-31T01:00Z'],
+  ['Australia/Lord_Howe', '2027-04-03T15:00Z'],
+  ['Australia/Lord_Howe', '2027-10-02T15:30Z'],
+  ['America/Santiago', '2027-04-04T03:00Z'],
+  ['America/Santiago', '2027-09-05T04:00Z'],
+])('has the starts of the cron library in %s around %s', (timezone, change) => {
+  for (const cron of ['15,45 0-3,23 * * *', '*/20 * * * *', '10 */2 * * *', '* 2 * * *', '@hourly', '@daily']) {
+    const theirs = new Cron(cron, { mode: '5-part', fixedTimeRule: 'no-wildcard', timezone })
+    const calendar = new Calendar(scheduleDraft({ cron, timezone, durationMs: 1 }))
+    for (let minutes = -130; minutes <= 130; minutes += 10) {
+      const atMs = Date.parse(change) + minutes * 60_000
+      const [window] = calendar.windows(atMs + 1)
+      expect([cron, minutes, window.startMs]).toEqual([cron, minutes, theirs.nextRun(new Date(atMs)).getTime()])
+    }
+  }
 })

@@ -7,6 +7,8 @@ import { meshOf } from '../../../../../src/alerting/alertmanager/schedules/occur
 import { checkRoom } from '../../../../../src/alerting/alertmanager/schedules/schedule-limits.ts'
 import { equals } from '../../../../../src/core/model/matcher.ts'
 import { promisesOnly, simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
+import { seededRng } from '../../../../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../../../../src/core/ports/simulated/disk.ts'
 import { dayMs, openSchedulingPeer, scheduleDraft, StockSilences } from '../../../../support/alertmanager/schedules.ts'
 import { hourMs } from '../../../../support/alertmanager/shared-state.ts'
 
@@ -78,7 +80,7 @@ it('keeps a window skipped that a stock peer has expired and forgotten, also on 
 it('keeps a window skipped that is edited later on a partitioned peer', async () => {
   const { id } = await peer.schedules.add(scheduleDraft())
   await exchange(peer.silences, stock)
-  await peer.schedules.skip(id, null)
+  await peer.schedules.skip(id, { kind: 'next' })
   await reach(sundayMs)
   stock.edit(stock.unexpired()[0], { comment: 'edited' })
   await exchange(peer.silences, stock)
@@ -87,8 +89,10 @@ it('keeps a window skipped that is edited later on a partitioned peer', async ()
 
 it('skips a distant window, but no time at which none starts', async () => {
   const { id } = await peer.schedules.add(scheduleDraft())
-  await expect(peer.schedules.skip(id, sundayMs + hourMs)).rejects.toThrow('none of the next 100 windows')
-  await peer.schedules.skip(id, sundayMs + 60 * weekMs)
+  await expect(peer.schedules.skip(id, { kind: 'start', startMs: sundayMs + hourMs })).rejects.toThrow(
+    'none of the next 100 windows',
+  )
+  await peer.schedules.skip(id, { kind: 'start', startMs: sundayMs + 60 * weekMs })
   const seen = []
   for (const weeks of [59, 60, 61]) seen.push(await reach(sundayMs + weeks * weekMs).then(() => peer.mutes()))
   expect(seen).toEqual([true, false, true])
@@ -118,11 +122,22 @@ it('replaces an occurrence by an ordinary silence if a user of this peer extends
   expect(peer.mutes()).toBe(true)
 })
 
-it('stays ended beside a backup that is years old, on a peer that has joined since', async () => {
+it('names the silence that still mutes a skipped window', async () => {
+  const { id } = await peer.schedules.add(scheduleDraft())
+  await reach(sundayMs)
+  const [occurrence] = peer.silences.all()
+  const longerId = await peer.silences.set({ ...occurrence, endsAtMs: sundayMs + 3 * hourMs })
+  await peer.silences.set({ ...occurrence, id: '', matcherSets: [[equals('instance', 'db-2')]] })
+  const window = { state: 'skipped', stillMutedBy: [longerId] }
+  expect((await peer.schedules.skip(id, { kind: 'next' })).windows).toMatchObject([window])
+  expect((await peer.schedules.list())[0].next).toMatchObject([window, { stillMutedBy: [] }, { stillMutedBy: [] }])
+})
+
+it('stays ended beside a backup that is almost a year old, on a peer that has joined since', async () => {
   const { id } = await peer.schedules.add(scheduleDraft())
   const backup = peer.silences.encode()
   await peer.schedules.end(id)
-  await reach(sundayMs + 200 * weekMs)
+  await reach(sundayMs + 50 * weekMs)
   const [fresh, restored] = [await openSchedulingPeer(clock), await openSchedulingPeer(clock)]
   await exchange(peer.silences, fresh.silences)
   restored.silences.merge(backup, false)
@@ -131,6 +146,53 @@ it('stays ended beside a backup that is years old, on a peer that has joined sin
 
   await exchange(restored.silences, fresh.silences)
   expect([restored.mutes(), fresh.mutes(), await restored.schedules.list()]).toEqual([false, false, []])
+})
+
+it('forgets an ended schedule after a year, also one that release 0.9 would keep whole and for ever', async () => {
+  const { id } = await peer.schedules.add(scheduleDraft())
+  await peer.schedules.end(id)
+  const oldId = '1f0c2a9e-77b1-8c3d-9a10-000000000000'
+  const record = recordOf({ ...scheduleDraft(), id: oldId, createdAtMs: mondayMs })
+  const old = meshOf({ ...record, comment: 'Promhive schedule, ended' }, Date.UTC(2250, 0))
+  peer.silences.merge(encodeSilence(old), false)
+  await clock.settle()
+  await exchange(peer.silences, stock)
+  expect(stock.all().map(({ silence }) => silence.matcherSets[0].length)).toEqual([1, 1, 1])
+
+  await reach(mondayMs + 368 * dayMs)
+  expect([[...peer.silences.versions()], stock.all()]).toEqual([[], []])
+})
+
+it('has room for a large schedule that is replaced often', async () => {
+  const small = await openSchedulingPeer(clock, { memoryBytesMax: 2_000_000 })
+  const matchers = [equals('instance', 'x'.repeat(5_000))]
+  for (let round = 0; round < 50; round++)
+    await small.schedules.end((await small.schedules.add(scheduleDraft({ matchers }))).id)
+  await small.schedules.add(scheduleDraft({ matchers }))
+  await expect(small.schedules.add(scheduleDraft({ matchers }))).rejects.toThrow(
+    '2 running ones, and 0.1 MiB for 50 ended ones',
+  )
+})
+
+it('warns that a change is not saved while the disk is full', async () => {
+  const disk = simulatedDisk(seededRng(1))
+  const own = await openSchedulingPeer(clock, { disk })
+  const { id, warnings } = await own.schedules.add(scheduleDraft())
+  expect(warnings).toEqual([])
+
+  disk.setFree(0)
+  const notSaved = { warnings: [expect.stringContaining('not saved')] }
+  expect(await own.schedules.skip(id, { kind: 'next' })).toMatchObject(notSaved)
+  expect(await own.schedules.end(id)).toMatchObject(notSaved)
+  expect(await own.schedules.list()).toEqual([])
+  expect(await own.schedules.add(scheduleDraft())).toMatchObject(notSaved)
+})
+
+it('skips all windows of a day in its time zone, and lists them however distant', async () => {
+  const { id } = await peer.schedules.add(scheduleDraft({ cron: '0 2,23 * * *', timezone: 'Asia/Tokyo' }))
+  await peer.schedules.skip(id, { kind: 'day', day: '2027-01-21' })
+  const [{ skipped }] = await peer.schedules.list()
+  expect(skipped.map(({ startMs }) => startMs)).toEqual([Date.UTC(2027, 0, 20, 17), Date.UTC(2027, 0, 21, 14)])
 })
 
 it('leaves nothing behind after its last day', async () => {

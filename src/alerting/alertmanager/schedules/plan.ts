@@ -1,0 +1,92 @@
+// What users see of a schedule, and choose from: its next windows, its skips and its warnings.
+import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
+import { parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { smallest } from '../../../core/base/extremes.ts'
+import { zoneNameWarning } from '../../../core/base/zone-names.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import type { Route } from '../routing/route.ts'
+import type { Silence } from '../shared-state.ts'
+import { shortBreakWarning, type ScheduleWarning } from './breaks.ts'
+import type { Window } from './calendar.ts'
+import { scheduleLimits } from './schedule-limits.ts'
+import type { ListedWindow, WindowChoice } from './schedules.ts'
+import type { PlannedWindow, Timetable } from './timetable.ts'
+
+/** The state of a schedule. It is valid from `madeMs` until a window or an occurrence starts or ends, at `dueMs`. */
+export type Plan = Readonly<{
+  next: readonly PlannedWindow[]
+  skipped: readonly PlannedWindow[]
+  warnings: readonly ScheduleWarning[]
+  madeMs: number
+  dueMs: number
+}>
+
+export const plannedWindows = 3
+const movedWindow =
+  'a window also has a silence at another time, because time zone data has changed or differs between peers. ' +
+  'Give all peers the same tzdata'
+
+export function planOf(schedule: Schedule, timetable: Timetable, trees: readonly Route[], nowMs: number): Plan {
+  const windows = timetable.windows().take(plannedWindows).toArray()
+  const boundariesMs = windows.flatMap((window) => [
+    window.startMs,
+    window.endMs,
+    ...timetable.unexpired(window).flatMap(({ startsAtMs, endsAtMs }) => [startsAtMs, endsAtMs]),
+  ])
+  const shortBreaks = shortBreakWarning(timetable.calendar.longestBreakMs(), schedule.matchers, trees)
+  const warning = (text: string | null, isSerious: boolean) => (text === null ? [] : [{ text, isSerious }])
+  return {
+    next: windows.map((window) => timetable.planned(window)),
+    skipped: timetable.skipped(),
+    warnings: [
+      ...(shortBreaks === null ? [] : [shortBreaks]),
+      ...warning(zoneNameWarning(schedule.timezone), true),
+      ...warning(timetable.hasMovedWindow() ? movedWindow : null, false),
+      ...warning(timetable.calendar.cron.warning(), false),
+    ],
+    madeMs: nowMs,
+    dueMs: smallest(boundariesMs.filter((ms) => ms > nowMs)),
+  }
+}
+
+/** @throws PromhiveError BAD_REQUEST if there is no such window. */
+export function chosenWindows(timetable: Timetable, choice: WindowChoice): Window[] {
+  const { skippableWindows } = scheduleLimits
+  const windows = timetable.windows().take(skippableWindows)
+  const day = choice.kind === 'day' ? timetable.calendar.day(choice.day) : null
+  const isChosen = ({ startMs }: Window): boolean =>
+    choice.kind === 'start'
+      ? startMs === choice.startMs
+      : day === null || (startMs >= day.startMs && startMs < day.endMs)
+  const chosen = windows
+    .filter(isChosen)
+    .take(day === null ? 1 : skippableWindows)
+    .toArray()
+  if (chosen.length > 0) return chosen
+  throw new PromhiveError('BAD_REQUEST', `cannot skip: none of the next ${skippableWindows} windows starts then`)
+}
+
+/** Adds to each skipped window the `silences` that still mute it. */
+export function listed(
+  windows: readonly PlannedWindow[],
+  { id, matchers }: Schedule,
+  silences: readonly Silence[],
+): ListedWindow[] {
+  const isOther = (silence: Silence): boolean => parseOccurrenceId(silence.id)?.scheduleId !== id
+  const hasSkips = windows.some(({ state }) => state === 'skipped')
+  const covering = hasSkips ? silences.filter((silence) => covers(silence, matchers) && isOther(silence)) : []
+  return windows.map((window) => {
+    const overlapping = covering.filter(
+      ({ startsAtMs, endsAtMs }) => startsAtMs < window.endMs && endsAtMs > window.startMs,
+    )
+    return { ...window, stillMutedBy: window.state === 'skipped' ? overlapping.map((silence) => silence.id) : [] }
+  })
+}
+
+/** Whether a silence mutes every alert that these matchers select, as far as their texts show. */
+function covers({ matcherSets }: Silence, matchers: readonly Matcher[]): boolean {
+  const isAmong = (wanted: Matcher): boolean =>
+    matchers.some(({ name, kind, value }) => name === wanted.name && kind === wanted.kind && value === wanted.value)
+  return matcherSets.some((set) => set.every(isAmong))
+}

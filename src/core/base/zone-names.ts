@@ -1,0 +1,61 @@
+// Checks names of time zones. The runtime accepts names that the time zone database (tzdata) lacks, and may mean an
+// unexpected place by them: BST is Bangladesh, and CST is Chicago. Go refuses these names.
+import { hasZoneFile, runtimeZoneName, zoneFileNames } from './time-zone.ts'
+
+/** `zoneInUse` is the zone for which the runtime takes the name; null if it does not know the name either. */
+export type UnknownZone = Readonly<{ zoneInUse: string | null; advice: string }>
+
+/** What people may mean by an abbreviation, the likeliest first. tzdata has none of these as a name. */
+const zonesByAbbreviation: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries({
+    ACST: ['Australia/Adelaide'],
+    AEDT: ['Australia/Sydney'],
+    AEST: ['Australia/Sydney', 'Australia/Brisbane'],
+    AST: ['America/Halifax', 'Asia/Riyadh'],
+    AWST: ['Australia/Perth'],
+    BST: ['Europe/London', 'Asia/Dhaka'],
+    CDT: ['America/Chicago'],
+    CEST: ['Europe/Berlin'],
+    CST: ['America/Chicago', 'Asia/Shanghai'],
+    EDT: ['America/New_York'],
+    EEST: ['Europe/Athens'],
+    IST: ['Asia/Kolkata', 'Europe/Dublin', 'Asia/Jerusalem'],
+    KST: ['Asia/Seoul'],
+    MDT: ['America/Denver'],
+    MSK: ['Europe/Moscow'],
+    NST: ['America/St_Johns', 'Pacific/Auckland'],
+    PDT: ['America/Los_Angeles'],
+    PST: ['America/Los_Angeles', 'Asia/Manila'],
+    SST: ['Pacific/Pago_Pago', 'Asia/Singapore'],
+  }),
+)
+
+/** The names that ICU, the runtime's library, has in addition to those of tzdata. */
+const runtimeOnlyName = new RegExp(
+  '^(ACT|AET|AGT|ART|AST|BET|BST|CAT|CNT|CST|CTT|EAT|ECT|IET|IST|JST|MIT|NET|NST|PLT|PNT|PRT|PST|SST|VST' +
+    '|SystemV/.*|Canada/East-Saskatchewan|US/Pacific-New)$',
+  'i',
+)
+
+/** Null if tzdata has this name. A missing file does not decide that, because a machine may have only some or none. */
+export function unknownZone(name: string): UnknownZone | null {
+  if (name === '' || name === 'UTC' || hasZoneFile(name)) return null
+
+  const zoneInUse = runtimeZoneName(name)
+  const lowerName = name.toLowerCase().replaceAll(' ', '_')
+  const names = ['UTC', ...zoneFileNames(), ...Intl.supportedValuesOf('timeZone')]
+  const spelling = names.find((one) => one.toLowerCase() === lowerName)
+  if (zoneInUse !== null && !runtimeOnlyName.test(name) && (spelling ?? name) === name) return null
+
+  const city = names.find((one) => one.toLowerCase().endsWith(`/${lowerName}`))
+  const likeliest = spelling ?? city ?? zoneInUse
+  const meant = zonesByAbbreviation.get(name.toUpperCase()) ?? (likeliest === null ? [] : [likeliest])
+  return { zoneInUse, advice: `use ${meant.length > 0 ? meant.join(' or ') : 'a name such as Europe/Berlin'}` }
+}
+
+/** The warning for a name that is already in use, and that only the runtime knows. Null for all other names. */
+export function zoneNameWarning(name: string): string | null {
+  const unknown = unknownZone(name)
+  if (unknown === null || unknown.zoneInUse === null) return null
+  return `unknown time zone ${name}, which is taken for ${unknown.zoneInUse}: ${unknown.advice}`
+}
