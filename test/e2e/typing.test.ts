@@ -197,7 +197,7 @@ describe.skipIf(missing !== '')(
       expect(parameter('new')).toBeNull()
     })
 
-    it('adds a schedule for some days, skips a window and ends it', async () => {
+    it('adds a schedule for some days, skips a window, edits it and ends it', async () => {
       const schedules = async () => JSON.parse(await get('alertmanager/api/promhive/schedules'))
       const confirm = (name) => page.getByRole('dialog').getByRole('button', { name }).click()
       await open('silences?new=1&filter=team="shop"&comment=backup')
@@ -218,6 +218,13 @@ describe.skipIf(missing !== '')(
       await confirm('Skip window')
       await page.getByText('Skipped').waitFor()
       expect((await schedules())[0].next.map(({ state }) => state === 'skipped')).toEqual([false, false, true])
+
+      await page.getByRole('link', { name: 'Edit', exact: true }).last().click()
+      await page.getByText('A new schedule replaces this one').waitFor()
+      await retype(field('Duration'), '4h')
+      await button('Replace schedule').click()
+      await eventually(schedules).toMatchObject([{ cron: '0 2 * * WED,SUN', duration: '4h', timezone: 'Asia/Tokyo' }])
+      await page.getByText('Every Wed, Sun at 02:00 for 4h').waitFor()
       await button('End').click()
       await confirm('End schedule')
       await eventually(schedules).toEqual([])

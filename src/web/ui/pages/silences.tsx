@@ -1,10 +1,17 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they
 // currently affect. Below them are the schedules, and the time intervals that are muting alerts.
 //
-// In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form.
+// In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form. `edit`
+// or `copy` fills the form from a schedule.
 import { BellOff, Plus } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { isScheduleId, schedulesPath, type ScheduleResponse } from '../../../../protocols/http/schedules.ts'
+import {
+  isScheduleId,
+  parseOccurrenceId,
+  schedulesPath,
+  type ScheduleResponse,
+  type ScheduleWarnings,
+} from '../../../../protocols/http/schedules.ts'
 import { go, useAddress, useChoices, useParameter } from '../navigation/address.ts'
 import { messageOf } from '../server/api.ts'
 import { sendChange } from '../server/changes.ts'
@@ -18,13 +25,14 @@ import { Button } from '../design/button.tsx'
 import { Chips, Filter, stateChips } from '../design/choices.tsx'
 import { matches } from '../text.ts'
 import { Notice, Problem } from '../design/notice.tsx'
-import { SilenceForm, type Draft } from './silences/silence-form.tsx'
+import { SilenceForm, type Draft, type ScheduleTemplate } from './silences/silence-form.tsx'
 import { Dialog } from '../design/dialog.tsx'
 import { Empty } from '../design/empty.tsx'
 import { List } from '../design/list.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { MutingIntervals, useMutingIntervals } from './silences/muting-intervals.tsx'
 import { ScheduleList } from './silences/schedule-list.tsx'
+import { Warnings } from './silences/schedule-warnings.tsx'
 import { SilenceRow, type Silence } from './silences/silence-row.tsx'
 import styles from './silences/silences.module.css'
 
@@ -59,6 +67,7 @@ export default function SilencesPage() {
 
   const [undo, setUndo] = useState<Undo | null>(null)
   const [failure, setFailure] = useState('')
+  const [warnings, setWarnings] = useState<ScheduleWarnings['warnings']>()
   useEffect(() => {
     if (undo === null) return
     const timer = window.setTimeout(() => setUndo(null), undoMs)
@@ -70,7 +79,11 @@ export default function SilencesPage() {
   const run = (send: () => Promise<unknown>, nextUndo: Undo | null): void => {
     setFailure('')
     send().then(
-      () => (setUndo(nextUndo), reload()),
+      (response) => {
+        setWarnings((response as ScheduleWarnings).warnings)
+        setUndo(nextUndo)
+        reload()
+      },
       (thrown: unknown) => setFailure(messageOf(thrown)),
     )
   }
@@ -86,6 +99,10 @@ export default function SilencesPage() {
     })
 
   const isEditing = parameters.has('new') && may('silence')
+  const templateId = parameters.get('edit') ?? parameters.get('copy')
+  const original = schedules.answer?.data.find((one) => one.id === templateId)
+  const template = original && { schedule: original, isReplaced: parameters.has('edit') }
+  const hasFormData = (id === '' || answer !== null) && (templateId === null || template !== undefined)
   /** @param createdId '' if the form has created no silence. */
   const closeForm = (createdId: string): void => {
     // Replaces the history entry, because the back button must not offer to set the same silence again
@@ -105,8 +122,15 @@ export default function SilencesPage() {
   const isSelected = (one: Silence | ScheduleResponse): boolean =>
     (id === '' || one.id === id) &&
     matches(words, `${matchersText(one.matchers)} ${one.comment} ${one.createdBy} ${one.id}`)
-  const shown = all.filter((silence) => wanted.includes(silence.status.state) && isSelected(silence))
   const shownSchedules = (schedules.answer?.data ?? []).filter(isSelected)
+  // The row of a schedule has its next windows, so their silences are shown only on request
+  const isInSchedule = (silence: Silence): boolean => {
+    const scheduleId = parseOccurrenceId(silence.id)?.scheduleId
+    return (
+      state.length === 0 && silence.status.state === 'pending' && shownSchedules.some((one) => one.id === scheduleId)
+    )
+  }
+  const shown = all.filter((one) => wanted.includes(one.status.state) && isSelected(one) && !isInSchedule(one))
   const shownIntervals = id === '' && intervals !== null ? intervals.filter(({ name }) => matches(words, name)) : []
   // "No silences" must not suggest that nothing is muted
   const isEmpty =
@@ -122,8 +146,13 @@ export default function SilencesPage() {
           </Button>
         )}
       </PageHeader>
-      {isEditing && (id === '' || answer !== null) && (
-        <FormDialog silence={all.find((one) => one.id === id)} parameters={parameters} done={closeForm} />
+      {isEditing && hasFormData && (
+        <FormDialog
+          silence={all.find((one) => one.id === id)}
+          template={template}
+          parameters={parameters}
+          done={closeForm}
+        />
       )}
       <div class="bar">
         <Filter value={search} set={setSearch} what="silences" />
@@ -139,6 +168,7 @@ export default function SilencesPage() {
         {id !== '' && <Button onClick={() => setId('')}>Show all</Button>}
       </div>
       <Problem text={failure} />
+      <Warnings warnings={warnings} />
       <div role="status">
         {undo !== null && (
           <Notice kind="good">
@@ -179,16 +209,27 @@ export default function SilencesPage() {
   )
 }
 
-type FormProps = Readonly<{ silence: Silence | undefined; parameters: URLSearchParams; done: (id: string) => void }>
+type FormProps = Readonly<{
+  silence: Silence | undefined
+  template: ScheduleTemplate | undefined
+  parameters: URLSearchParams
+  done: (id: string) => void
+}>
 
-function FormDialog({ silence, parameters, done }: FormProps) {
+function FormDialog({ silence, template, parameters, done }: FormProps) {
   // An expired silence is only the template for a new one, which the empty id stands for
   const edited =
     silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
+  const isWindow = edited !== null && parseOccurrenceId(edited.id) !== null
+  const silenceTitle = isWindow ? 'Edit one window' : edited?.id ? 'Edit silence' : 'New silence'
+  const scheduleTitle = template?.isReplaced ? 'Edit schedule' : 'Copy schedule'
   return (
-    <Dialog title={edited?.id ? 'Edit silence' : 'New silence'} close={() => done('')}>
+    <Dialog title={template === undefined ? silenceTitle : scheduleTitle} close={() => done('')}>
+      {isWindow && <p class="hint">This changes only this window. To change all, click Edit beside the schedule.</p>}
+      {template?.isReplaced && <p class="hint">A new schedule replaces this one. Skipped windows will mute again.</p>}
       <SilenceForm
         edited={edited}
+        template={template}
         filter={parameters.get('filter') ?? ''}
         comment={parameters.get('comment') ?? ''}
         done={done}

@@ -11,7 +11,9 @@ export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, bod
     },
   )
   // The response to ending a silence is empty, too
-  const parsed = response.status === 204 || (response.ok && method === 'DELETE') ? ('' as T) : await read<T>(response)
+  const isEmpty =
+    response.status === 204 || (response.ok && method === 'DELETE' && (await response.clone().text()) === '')
+  const parsed = isEmpty ? ('' as T) : await read<T>(response)
   if (!response.ok) throw new ApiFailure('error', errorMessageOf(parsed))
   return parsed
 }

@@ -13,6 +13,7 @@ import { nowMs } from '../../server/clock.ts'
 import { useApiState, type LoadedApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { weekdays, windowText, type RecurrenceFields, type Repeat } from './recurrence.ts'
+import { Warnings } from './schedule-warnings.tsx'
 import styles from './silence-form.module.css'
 import { useSettled } from './use-settled.ts'
 
@@ -87,6 +88,7 @@ export function Preview({ of, timezone }: Readonly<{ of: ReturnType<typeof usePr
   return (
     <>
       <Problem text={of.problem} />
+      {of.isWanted && <Warnings warnings={of.answer?.data.warnings} />}
       <div class={styles.preview} role="status">
         {windows.length > 0 && <b>Next times</b>}
         {windows.map((window) => (

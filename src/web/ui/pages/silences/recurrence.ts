@@ -25,13 +25,27 @@ export function cronOf(repeat: Repeat, { time, days, cron }: RecurrenceFields): 
   return `${minute} ${hour} * * ${chosen.toUpperCase()}`
 }
 
+/** The choices of the form that result in a schedule. */
+export function fieldsOf(recurrence: Recurrence): Readonly<{ repeat: Repeat; fields: RecurrenceFields }> {
+  const { cron, timezone = 'UTC', firstDay = '', lastDay = '' } = recurrence
+  const simple = parseSimpleCron(cron)
+  const fields = { time: '02:00', days: [], ...simple, cron, timezone, firstDay, lastDay }
+  return { repeat: simple === null ? 'cron' : simple.days.length === 0 ? 'daily' : 'weekly', fields }
+}
+
 /** `Every Sat, Sun at 02:00`; null for an expression that the simple choices cannot make. */
 export function cronText(cron: Recurrence['cron']): string | null {
-  const [, minute = '', hour = '', days] = /^(\d\d?) (\d\d?) \* \* (\S+)$/.exec(cron) ?? []
-  if (days === undefined) return null
-  const names = days.split(',').map((name) => weekdays.find((day) => day.toUpperCase() === name.toUpperCase()))
-  if (days !== '*' && names.includes(undefined)) return null
-  return `Every ${days === '*' ? 'day' : names.join(', ')} at ${hour.padStart(2, '0')}:${minute.padStart(2, '0')}`
+  const simple = parseSimpleCron(cron)
+  return simple && `Every ${simple.days.length === 0 ? 'day' : simple.days.join(', ')} at ${simple.time}`
+}
+
+/** No days are chosen for a daily schedule. */
+function parseSimpleCron(cron: Recurrence['cron']): Pick<RecurrenceFields, 'time' | 'days'> | null {
+  const [, minute = '', hour = '', list] = /^(\d\d?) (\d\d?) \* \* (\S+)$/.exec(cron) ?? []
+  if (list === undefined) return null
+  const names = list === '*' ? [] : list.toUpperCase().split(',')
+  const days = names.flatMap((name) => weekdays.find((day) => day.toUpperCase() === name) ?? [])
+  return days.length < names.length ? null : { time: `${hour.padStart(2, '0')}:${minute.padStart(2, '0')}`, days }
 }
 
 /** `Sun 2027-03-07 02:00 – 04:00`, in the time zone of the schedule. */

@@ -1,5 +1,6 @@
-// The schedules on the page Silences, each with its next windows. Users can skip a window, or end the schedule.
-import { BellOff, CalendarClock, CircleStop } from 'lucide'
+// The schedules on the page Silences, each with its next windows. Users can skip a window, and edit, copy or end a
+// schedule.
+import { BellOff, CalendarClock, CircleStop, Copy, Pencil } from 'lucide'
 import { useState } from 'preact/hooks'
 import {
   schedulePath,
@@ -9,7 +10,7 @@ import {
   type WindowResponse,
 } from '../../../../../protocols/http/schedules.ts'
 import { operatorOf } from '../../alerts/matchers.ts'
-import { Button } from '../../design/button.tsx'
+import { Button, LinkButton } from '../../design/button.tsx'
 import { Label, Long } from '../../design/labels.tsx'
 import { List } from '../../design/list.tsx'
 import { State } from '../../design/state.tsx'
@@ -18,6 +19,7 @@ import { may } from '../../server/caller.ts'
 import { sendChange } from '../../server/changes.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { cronText, windowText } from './recurrence.ts'
+import { Warnings } from './schedule-warnings.tsx'
 import styles from './silences.module.css'
 
 /** A change that cannot be undone, and therefore waits for a confirmation. */
@@ -45,7 +47,10 @@ export function ScheduleList({ schedules, run }: Props) {
 }
 
 function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; ask: (question: Question) => void }>) {
-  const { id, matchers, cron, duration, timezone, lastDay, comment, createdBy, next } = schedule
+  const { id, matchers, cron, duration, timezone, lastDay, comment, createdBy, next, skipped = [] } = schedule
+  const windows = [...next, ...skipped.filter(({ startsAt }) => !next.some((one) => one.startsAt === startsAt))]
+  const formLink = (action: 'edit' | 'copy'): string =>
+    `silences?${new URLSearchParams({ new: '1', [action]: id }).toString()}`
   const isMuting = next.some(({ state }) => state === 'active')
   const skip = (window: WindowResponse): void =>
     ask({
@@ -85,14 +90,20 @@ function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; a
             <Label key={i} name={matcher.name} operator={operatorOf(matcher)} value={matcher.value} />
           ))}
         </div>
+        <Warnings warnings={schedule.warnings} />
       </div>
       <div class={styles.windows}>
         {next.length === 0 && <State of="bad">Does not mute: see the log</State>}
-        {next.map((window) => {
+        {windows.map((window) => {
           const text = windowText(window, timezone)
           return window.state === 'skipped' ? (
             <div key={window.silenceID} class="quiet">
-              <s>{text}</s> <span>Skipped</span>
+              <s>{text}</s>{' '}
+              {window.stillMutedBy === undefined ? (
+                <span>Skipped</span>
+              ) : (
+                <a href={`silences?${new URLSearchParams({ id: window.stillMutedBy[0]! }).toString()}`}>Still muted</a>
+              )}
             </div>
           ) : (
             <div key={window.silenceID}>
@@ -105,7 +116,13 @@ function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; a
         })}
       </div>
       <div class={styles.actions}>
-        {may('silence') && <Button icon={CircleStop} isSmall onClick={end} children="End" />}
+        {may('silence') && (
+          <>
+            <LinkButton icon={Pencil} isSmall href={formLink('edit')} children="Edit" />
+            <LinkButton icon={Copy} isSmall href={formLink('copy')} children="Copy" />
+            <Button icon={CircleStop} isSmall onClick={end} children="End" />
+          </>
+        )}
       </div>
     </li>
   )

@@ -1,7 +1,12 @@
 // The form for creating or changing a silence, and for creating a schedule. It shows the affected alerts during typing.
 import { Pencil, X } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { schedulesPath, type Recurrence, type ScheduleResponse } from '../../../../../protocols/http/schedules.ts'
+import {
+  schedulePath,
+  schedulesPath,
+  type Recurrence,
+  type ScheduleResponse,
+} from '../../../../../protocols/http/schedules.ts'
 import { messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
 import type { SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
@@ -18,7 +23,7 @@ import { rankOf } from '../../alerts/severity.ts'
 import { chosenZone, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
 import { pastNotifications } from './past-notifications.ts'
 import { Preview, RecurrenceInputs, usePreview } from './recurrence-inputs.tsx'
-import { cronOf, type RecurrenceFields, type Repeat } from './recurrence.ts'
+import { cronOf, fieldsOf, type RecurrenceFields, type Repeat } from './recurrence.ts'
 import { DurationInput, TimeInputs } from './time-inputs.tsx'
 import { useSettled } from './use-settled.ts'
 import { silenceTimes, timeFieldsOf, type TimeFields } from './silence-times.ts'
@@ -46,31 +51,39 @@ const repeats: readonly (readonly [Repeat, string])[] = [
 
 const noRecurrence: RecurrenceFields = { time: '02:00', days: [], cron: '', timezone: '', firstDay: '', lastDay: '' }
 
+/** A schedule to start from. A schedule cannot change, so an edit adds a new one and then ends this one. */
+export type ScheduleTemplate = Readonly<{ schedule: ScheduleResponse; isReplaced: boolean }>
+
 export function SilenceForm({
   edited,
+  template,
   filter,
   comment,
   done,
 }: {
   /** The silence to change; null for a new one. With the id '', it is only the template for a new one. */
   edited: (Draft & Readonly<{ id: string }>) | null
+  template?: ScheduleTemplate | undefined
   /** The initial matchers of a new silence. */
   filter: string
   comment: string
   /** Closes the form. `id` is that of a new silence or schedule, for an undo; '' after an edit or a cancellation. */
   done: (id: string) => void
 }) {
+  const source = template?.schedule ?? edited
   const initialMatchers =
-    edited === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(edited.matchers)
+    source === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(source.matchers)
+  const initial =
+    template === undefined ? { repeat: 'once' as Repeat, fields: noRecurrence } : fieldsOf(template.schedule)
   // The fields survive a reload until `discard`. `text` has the matchers, `why` the comment, and `timeChanges` only the
   // time fields that the user has edited
-  const [fields, change, discard] = useForm(`silence ${edited?.id ?? ''} ${initialMatchers}`, {
+  const [fields, change, discard] = useForm(`silence ${source?.id ?? ''} ${initialMatchers}`, {
     text: initialMatchers,
-    timeChanges: {} as Partial<TimeFields>,
-    repeat: 'once' as Repeat,
-    recurrenceFields: noRecurrence,
-    author: edited?.createdBy ?? remembered('author') ?? '',
-    why: edited?.comment ?? comment,
+    timeChanges: (template === undefined ? {} : { duration: template.schedule.duration }) as Partial<TimeFields>,
+    repeat: initial.repeat,
+    recurrenceFields: initial.fields,
+    author: source?.createdBy ?? remembered('author') ?? '',
+    why: source?.comment ?? comment,
   })
   const { text, timeChanges, repeat, recurrenceFields, why } = fields
 
@@ -110,7 +123,7 @@ export function SilenceForm({
       },
     })
 
-  const subject = { matchers, createdBy: author, comment: why, annotations: edited?.annotations }
+  const subject = { matchers, createdBy: author, comment: why, annotations: source?.annotations }
   /** Returns the id for `done`. */
   const saveSilence = async (): Promise<string> => {
     // Calculated again, because the start may have passed since the last rendering
@@ -122,8 +135,16 @@ export function SilenceForm({
     const saved = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
     return id === '' ? saved.silenceID : ''
   }
-  const saveSchedule = async (): Promise<string> =>
-    (await sendChange<ScheduleResponse>('POST', alertmanagerPath(schedulesPath), { ...subject, ...recurrence })).id
+  const saveSchedule = async (): Promise<string> => {
+    const body = { ...subject, ...recurrence }
+    const { id } = await sendChange<ScheduleResponse>('POST', alertmanagerPath(schedulesPath), body)
+    if (!template?.isReplaced) return id
+
+    await sendChange('DELETE', alertmanagerPath(schedulePath(template.schedule.id))).catch((thrown: unknown) => {
+      throw new Error(`The new schedule is set, but the old one could not be ended: ${messageOf(thrown)}`)
+    })
+    return ''
+  }
 
   const send = async (): Promise<void> => {
     setSending(true)
@@ -158,7 +179,14 @@ export function SilenceForm({
         if (isReady && !isSending) void send()
       }}
     >
-      {stored === null && <Segments label="Repeat" value={repeat} choose={chooseRepeat} options={repeats} />}
+      {stored === null && (
+        <Segments
+          label="Repeat"
+          value={repeat}
+          choose={chooseRepeat}
+          options={repeats.filter(([one]) => one !== 'once' || !template?.isReplaced)}
+        />
+      )}
       <MatchersInput text={text} startsAsText={text !== initialMatchers} set={(next) => change({ text: next })} />
       {isOnce ? (
         <TimeInputs start={start} duration={span} times={times} change={changeTimes} />
@@ -205,7 +233,13 @@ export function SilenceForm({
       <DialogActions>
         <Button onClick={() => leave('')}>Cancel</Button>
         <Button type="submit" kind="primary" disabled={!isReady || isSending}>
-          {!isOnce ? 'Add schedule' : spanMs === null ? 'Silence' : `Silence for ${durationText(spanMs)}`}
+          {template?.isReplaced
+            ? 'Replace schedule'
+            : !isOnce
+              ? 'Add schedule'
+              : spanMs === null
+                ? 'Silence'
+                : `Silence for ${durationText(spanMs)}`}
         </Button>
       </DialogActions>
       {!isReady && <p class={styles.missing}>Still missing: {missing.join(', ')}.</p>}
