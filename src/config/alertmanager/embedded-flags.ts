@@ -34,6 +34,10 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
     'Directory of silences and the notification log. Default: alertmanager in the directory of the database.',
   ),
   'alertmanager.data.retention': goDuration('120h', 'How long to keep expired silences and notifications.'),
+  'alertmanager.data.maintenance-interval': goDuration(
+    '15m',
+    'How often to remove expired silences and notifications, and to save the decisions about alerts.',
+  ),
   'alertmanager.silences.max-silences': limits['silences.max-silences'],
   'alertmanager.silences.max-silence-size-bytes': limits['silences.max-silence-size-bytes'],
   'alertmanager.silences.send-resolved': bool(

@@ -91,6 +91,11 @@ it.each([
     "Error parsing command line arguments: unknown long flag '--quer.timeout', did you mean '--query.timeout'?",
     2,
   ],
+  [
+    ['--data.retention=1h'],
+    "Error parsing command line arguments: unknown long flag '--data.retention', did you mean '--alertmanager.data.retention'?",
+    2,
+  ],
   [['-x'], "Error parsing command line arguments: unknown short flag '-x'", 2],
   [['word'], 'Error parsing command line arguments: unexpected word', 2],
   [['--', '--x'], 'Error parsing command line arguments: unexpected --x', 2],
