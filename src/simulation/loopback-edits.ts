@@ -1,5 +1,8 @@
 // Adds, changes, renames and removes a job on loopback, on each node at its own times, and so in any order. Beside it
 // runs a job that nobody edits. Checks that only one node scrapes them, and that no edit makes a target seem down.
+// A third job is edited likewise, and names a drawn node in the label `__promhive_node__`, which alone may scrape it.
+import { nodeLabelName } from '../../cluster/placement/work-item.ts'
+import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import { Cancel } from '../core/base/cancel.ts'
 import type { Rng } from '../core/base/rng.ts'
 import { intervalMs } from './configuration.ts'
@@ -8,6 +11,7 @@ import type { DiscoveredGroup, HiveWorld } from './hive-world.ts'
 
 export const unedited = 'localhost:9100'
 export const edited = 'localhost:9187'
+export const labelled = 'localhost:9121'
 const prober = 'localhost:9115'
 
 const original: DiscoveredGroup = { targets: [edited], labels: { job: 'db' } }
@@ -19,6 +23,12 @@ const versions: readonly (readonly DiscoveredGroup[])[] = [
   [{ targets: [edited], labels: { job: 'db', __metrics_path__: '/new' } }],
   [{ targets: [prober], labels: { job: 'db', instance: edited, __param_target: `http://${edited}` } }],
 ]
+/** The labels of the third job, beside `__promhive_node__`. Some compete with that for the choice of the machine. */
+const labelledVersions: readonly Readonly<Record<string, string>>[] = [
+  { job: 'cache' },
+  { job: 'cache', team: 'new' },
+  ...nodeNames.map((node) => ({ job: 'cache', instance: `${node}:9121` })),
+]
 /** Longer than the comparison of targets takes to confirm a difference. */
 const pauseMsMax = 90_000
 /** The time that all nodes get to discover and scrape the last version. */
@@ -26,16 +36,34 @@ const settleMs = 30_000
 
 export function editLoopbackJobs(world: HiveWorld, rng: Rng, endMs: number, report: (promise: string) => void): void {
   const lastEditMs = endMs - settleMs
+  const namedNode = nodeNames[rng.below(nodeNames.length)]!
+  const labelledGroup = (version: number): DiscoveredGroup => ({
+    targets: [labelled],
+    labels: { ...labelledVersions[version], [nodeLabelName]: namedNode },
+  })
+
   for (const node of nodeNames) {
     const edit = (atMs: number, groups: readonly DiscoveredGroup[]): void =>
       void world.clock.after(atMs, () => world.loopbackJobs.set(node, [{ targets: [unedited] }, ...groups]))
     for (let atMs = 0; atMs < lastEditMs; atMs += rng.below(pauseMsMax))
-      edit(atMs, versions[rng.below(versions.length)]!)
-    edit(lastEditMs, [original])
+      edit(atMs, [...versions[rng.below(versions.length)]!, labelledGroup(rng.below(labelledVersions.length))])
+    edit(lastEditMs, [original, labelledGroup(0)])
   }
 
+  watchLabelled(world, namedNode, report)
   const cutOffMs = watchScrapers(world, report)
   world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, cutOffMs, report))
+}
+
+function watchLabelled(world: HiveWorld, namedNode: string, report: (promise: string) => void): void {
+  world.network.serve(labelled, ({ from }) => {
+    const membership = world.node(from)?.membership
+    const name = membership && nodeOf(membership.table, membership.number)?.name
+    // A replacement may have its number appended to the name
+    const isNamed = name === undefined || name === namedNode || name.startsWith(`${namedNode}-`)
+    if (!isNamed) report(`${from} scrapes ${labelled}, whose label names ${namedNode}`)
+    return { status: 200 }
+  })
 }
 
 /**

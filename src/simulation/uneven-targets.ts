@@ -8,7 +8,7 @@ import { labelValue } from '../core/model/labels.ts'
 import { intervalMs } from './configuration.ts'
 import { nodeNames } from './faults.ts'
 import type { HiveWorld } from './hive-world.ts'
-import { edited, editLoopbackJobs, unedited } from './loopback-edits.ts'
+import { edited, editLoopbackJobs, labelled, unedited } from './loopback-edits.ts'
 import type { HivePlan } from './plan.ts'
 import type { Broken } from './workload.ts'
 
@@ -35,7 +35,7 @@ export function watchUnevenTargets(world: HiveWorld, { targetsSeed, faults, endM
     for (const target of await unwatchedTargets(world, loopback))
       report(`${target} is neither scraped nor reported as down`)
   }
-  world.clock.after(endMs - intervalMs, () => void check([unedited, edited]))
+  world.clock.after(endMs - intervalMs, () => void check([unedited, edited, labelled]))
   const [fault, ...others] = faults
   if (fault?.kind === 'a machine dies' && others.length === 0 && fault.forMs > recordedAfterMs)
     world.clock.after(fault.atMs + recordedAfterMs, () => void check([unedited]))
