@@ -1,7 +1,7 @@
-// The changes to the table by which an operator drains nodes, takes one back, or gives it targets on loopback. Null
-// means that there is nothing to change.
-import { isNamedAfter, withAssigned } from '../../cluster/placement/local-targets.ts'
-import type { WorkItem } from '../../cluster/placement/work-item.ts'
+// The changes to the table by which an operator drains nodes or takes one back, and the check before a node gets targets
+// on loopback. Null means that there is nothing to change.
+import { isNamedAfter } from '../../cluster/placement/local-targets.ts'
+import { nodeLabelName } from '../../cluster/placement/work-item.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft, type NodeState } from '../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
@@ -31,13 +31,8 @@ export function withRestored(table: ClusterTable, number: NodeId): Change | null
   return withState(table, [node], 'member')
 }
 
-/** Throws NOT_FOUND or BAD_REQUEST. An instance need not be `known`, so that it can be assigned before it is added. */
-export function withInstancesOn(
-  table: ClusterTable,
-  number: NodeId,
-  instances: readonly string[],
-  known: readonly WorkItem[],
-): Pick<ClusterTable, 'localInstances'> {
+/** Throws NOT_FOUND or BAD_REQUEST. An instance need not be known, so that it can be assigned before it is added. */
+export function checkAssignment(table: ClusterTable, number: NodeId, instances: readonly string[]): void {
   const { name, state } = find(table, number)
   const refusal = (why: string): Error =>
     new PromhiveError('BAD_REQUEST', `cannot assign targets to ${name}: ${why}`, { node: number })
@@ -45,9 +40,8 @@ export function withInstancesOn(
   if (state !== 'member') throw refusal('it is drained. Choose a member')
   if (instances.length === 0 || instances.includes('')) throw refusal('give the label instance of each target')
   const named = instances.find((instance) => table.nodes.some((node) => isNamedAfter({ instance }, node)))
-  if (named !== undefined) throw refusal(`the instance ${named} names its node. Change that label instead`)
-
-  return { localInstances: withAssigned(table.localInstances ?? [], number, instances, known) }
+  if (named !== undefined)
+    throw refusal(`the instance ${named} names its node. Give the target the label ${nodeLabelName} instead`)
 }
 
 function find(table: ClusterTable, node: NodeId): ClusterNode {

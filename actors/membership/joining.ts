@@ -1,12 +1,13 @@
 // Makes a node a member at startup. It reads the hive's table from NATS, founds the hive by writing a first table if
 // there is none, and then adds or updates its own entry. A returning member does not wait for NATS: it can start from
 // the table on its disk.
+import { targetOwnersFile } from '../../protocols/http/backup-responses.ts'
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { largest } from '../../src/core/base/extremes.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../src/core/ports/disk.ts'
+import { directoryOf, makeDurableDirectory, type Disk } from '../../src/core/ports/disk.ts'
 import type { Random } from '../../src/core/ports/random.ts'
 import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
@@ -14,8 +15,10 @@ import { nodeOf, scopeOf, tableFormat, type ClusterNode, type ClusterTable } fro
 import { newestFormat } from '../../protocols/bus/older-members.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { sendRequest } from '../../cluster/messaging.ts'
+import { withFormerNames } from './former-names.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable, type LocalTableDependencies } from './local-table.ts'
+import { readTargetOwners, withRestoredTargets } from './target-owners.ts'
 import { pollEveryMs, replyMs } from './timers.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 
@@ -149,9 +152,23 @@ async function foundHive(
   options: MembershipOptions,
   deps: MembershipDependencies,
 ): Promise<void> {
-  const first = firstTable(options, deps)
+  const restored = readTargetOwners(deps.disk, restoredOwnersPath(options))
+  if (typeof restored === 'string')
+    deps.logger.warn(
+      { path: restoredOwnersPath(options), err: restored },
+      'Cannot read the machines of the restored targets on loopback: repeat `promhive cluster assign` for them',
+    )
+
+  const first = {
+    ...firstTable(options, deps),
+    awaitedOwners: typeof restored === 'string' ? undefined : restored?.nodes,
+  }
   await untilAvailable(deps, () => localTable.create(first), joinDeadlineMs)
   await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
+}
+
+function restoredOwnersPath({ directory }: MembershipOptions): string {
+  return `${directoryOf(directory)}/${targetOwnersFile}`
 }
 
 /** Records the membership in the table and on this node's disk. Returns the node's number. */
@@ -173,6 +190,9 @@ async function becomeMember(
   // The node is a member now, so it saves the table and its identity for the next start
   localTable.startSaving()
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
+  // The table has the owners now. A later hive on this directory must not get outdated ones
+  deps.disk.remove(directoryOf(restoredOwnersPath(options)))
+
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
   if (name !== options.name)
     deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
@@ -268,6 +288,7 @@ async function writeOwnEntry(
     const node: ClusterNode = {
       number,
       name: isNameTaken ? `${name}-${number}` : name,
+      formerNames: oldEntry?.formerNames,
       zone: options.zone ?? oldEntry?.zone ?? '',
       address,
       certificate,
@@ -277,7 +298,10 @@ async function writeOwnEntry(
       incarnation: oldEntry?.incarnation,
     }
     const isUnchanged = JSON.stringify(oldEntry) === JSON.stringify(node)
-    return isUnchanged ? null : withEntry(table, node)
+    if (isUnchanged) return null
+
+    const entry = withFormerNames(node, oldEntry === undefined ? [] : [oldEntry.name])
+    return withRestoredTargets({ ...table, ...withEntry(table, entry) }, entry, { isFounder: table.nodes.length === 0 })
   }, joinDeadlineMs)
   return mustSetDataAside ? 'must-set-data-aside' : number
 }

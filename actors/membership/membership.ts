@@ -30,6 +30,8 @@ export interface WorkShare {
   isOwn(item: WorkItem): boolean
   /** Why an item has its owner, in words; undefined if the table simply assigns it. */
   ownerReason?(item: WorkItem): string | undefined
+  /** Why nobody scrapes a target or records it as down, and what to do about it; undefined in all other cases. */
+  whyUnowned?(item: WorkItem): string | undefined
   dutyFor?(item: WorkItem): ScrapeDuty
   /**
    * For an item that this node has just taken over, the wall time since which its scrapes or evaluations may be

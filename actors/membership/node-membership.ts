@@ -25,7 +25,9 @@ import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import type { LocalTargetHome } from '../../cluster/placement/local-target-homes.ts'
-import { withDraining, withInstancesOn, withRestored } from './drains.ts'
+import type { UnscrapedTarget } from '../../cluster/placement/unscraped-targets.ts'
+import type { AssignedTarget } from '../../protocols/http/cluster-responses.ts'
+import { checkAssignment, withDraining, withRestored } from './drains.ts'
 import { BackloggedNodes } from './backlogged-nodes.ts'
 import { FullNodes } from './full-nodes.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
@@ -314,6 +316,11 @@ export class NodeMembership implements Membership {
     return this.#assigner.localTargets
   }
 
+  /** The targets in this node's configuration that nobody scrapes until the operator acts. */
+  get unscrapedTargets(): readonly UnscrapedTarget[] {
+    return this.#assigner.unscrapedTargets
+  }
+
   idleReasonOf(node: ClusterNode): IdleReason | undefined {
     return this.#assigner.nodes.idleReasonOf(node)
   }
@@ -453,11 +460,24 @@ export class NodeMembership implements Membership {
     await this.#localTable.change((table) => withRestored(table, node), changeDeadlineMs)
   }
 
-  /** Gives the targets on loopback with these instances to a node's machine. Throws NOT_FOUND or BAD_REQUEST. */
-  async assign(node: NodeId, instances: readonly string[]): Promise<void> {
-    const known = this.#assigner.known.targets()
-    await this.#localTable.change((table) => withInstancesOn(table, node, instances, known), changeDeadlineMs)
+  /**
+   * Gives the targets on loopback with these instances to a node's machine, and returns what has become of each. Throws
+   * NOT_FOUND, BAD_REQUEST or UNAVAILABLE.
+   */
+  async assign(node: NodeId, instances: readonly string[]): Promise<readonly AssignedTarget[]> {
+    checkAssignment(this.table, node, instances)
+    const planOn = await this.#assigner.prepareAssignment(node, instances)
+
+    let assigned: readonly AssignedTarget[] = []
+    await this.#localTable.change((table) => {
+      checkAssignment(table, node, instances)
+      const { localInstances, targets } = planOn(table)
+      assigned = targets
+      return { localInstances }
+    }, changeDeadlineMs)
+
     this.#assigner.assign()
+    return assigned
   }
 
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */

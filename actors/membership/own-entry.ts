@@ -1,7 +1,8 @@
 // Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, whether it
-// receives writes, its retention rules, and the address and certificate by which others reach it.
+// receives writes, its retention rules, its former names, and the address and certificate by which others reach it.
 import { nodeOf, type ClusterTable, type Incarnation, type StatedRules } from '../../protocols/bus/cluster-table.ts'
 import { newestFormat } from '../../protocols/bus/older-members.ts'
+import { withFormerNames } from './former-names.ts'
 import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'
 import type { Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
@@ -18,6 +19,7 @@ export class OwnEntry {
   readonly #options: MembershipOptions
   readonly #deps: OwnEntryDependencies
   readonly #headBytes: number
+  readonly #formerNames: readonly string[]
   #isPublishing = false
   #hasReceivedWrite = false
   #retentionRules: StatedRules | undefined
@@ -26,6 +28,7 @@ export class OwnEntry {
     this.#options = options
     this.#deps = deps
     this.#headBytes = headBytesOf(options)
+    this.#formerNames = nodeOf(deps.membership.table, deps.membership.number)?.formerNames ?? []
   }
 
   /** The first call starts to publish at once, because the other nodes cannot learn this behind a partition. */
@@ -59,13 +62,15 @@ export class OwnEntry {
     const entry = nodeOf(table, number)
     if (entry === undefined || fence !== null) return null
 
-    // These five must be checked again and again, because an older release drops them when it changes the table.
+    // These must be checked again and again, because an older release drops them when it changes the table.
     const reads = newestFormat
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation
     const receivesWrites = this.#hasReceivedWrite || entry.receivesWrites
     const retentionRules = this.#retentionRules
+    const named = withFormerNames(entry, this.#formerNames)
     const isCurrent =
+      named === entry &&
       entry.address === address &&
       entry.certificate === certificate &&
       entry.reads === reads &&
@@ -75,7 +80,7 @@ export class OwnEntry {
       entry.incarnation?.id === incarnation?.id
     if (isCurrent) return null
 
-    const updated = { ...entry, address, certificate, reads, headBytes, receivesWrites, retentionRules, incarnation }
+    const updated = { ...named, address, certificate, reads, headBytes, receivesWrites, retentionRules, incarnation }
     return { nodes: table.nodes.map((node) => (node === entry ? updated : node)) }
   }
 }

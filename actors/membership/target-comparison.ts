@@ -87,10 +87,10 @@ class Difference {
 
   /** Returns false while a target awaits confirmation. */
   update(targets: readonly WorkItem[], { keys }: Inventory, node: ComparedNode): boolean {
-    // While configurations differ, the polls of inventories.ts show who has a target. Only local targets are compared
+    // While configurations differ, the polls of inventories.ts show who has a target. Only pinned targets are compared
     // here then, and those that the node already lacked before.
-    const isCompared = ({ keyHash, local }: WorkItem): boolean =>
-      node.isConfiguredAlike || local !== undefined || this.#confirmations.has(keyHash)
+    const isCompared = ({ keyHash, local, nodeLabel }: WorkItem): boolean =>
+      node.isConfiguredAlike || local !== undefined || nodeLabel !== undefined || this.#confirmations.has(keyHash)
     const lacking = targets.filter((target) => !keys.has(target.keyHash) && isCompared(target))
     this.#confirmations = new Map(lacking.map(({ keyHash }) => [keyHash, (this.#confirmations.get(keyHash) ?? 0) + 1]))
 

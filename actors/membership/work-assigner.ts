@@ -20,11 +20,16 @@ import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-item.ts'
 import { localTargetHomes, type LocalTargetHome } from '../../cluster/placement/local-target-homes.ts'
-import { isNamedAfter, withScraped } from '../../cluster/placement/local-targets.ts'
+import { planAssignment, type AssignmentPlan } from '../../cluster/placement/local-assignment.ts'
+import { withScraped } from '../../cluster/placement/local-records.ts'
+import { isNamedAfter } from '../../cluster/placement/local-targets.ts'
+import { asUnscraped, type UnscrapedTarget } from '../../cluster/placement/unscraped-targets.ts'
 import { isPinned, ownerOf, soleTargets, type Assignment } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import type { Heartbeat, SentHeartbeat, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import { Inventories } from './inventories.ts'
+import { LabelRecords } from './label-records.ts'
+import { LocalTargetLists } from './local-target-lists.ts'
 import type { Liveness } from './liveness.ts'
 import type { LocalTable } from './local-table.ts'
 import type { KnownWork } from './membership.ts'
@@ -71,6 +76,8 @@ export class WorkAssigner {
   readonly #inventories: Inventories
   readonly #comparison: TargetComparison
   readonly #olderProbes: OlderProbes
+  readonly #labelRecords: LabelRecords
+  readonly #localTargetLists: LocalTargetLists
   #comparedMs = -Infinity
   readonly #costs = { groups: new SlotCosts(), targets: new SlotCosts() }
   #costsReportedMs = -Infinity
@@ -92,10 +99,13 @@ export class WorkAssigner {
     this.#inventories = new Inventories(node.number, deps.bus, items, () => this.assign())
     this.#comparison = new TargetComparison(deps.bus)
     this.#olderProbes = new OlderProbes(node.number, deps.savedTable)
+    this.#labelRecords = new LabelRecords(deps.localTable)
+    this.#localTargetLists = new LocalTargetLists(node.number, deps.bus, () => this.known.targets())
   }
 
   stop(): void {
     this.#inventories.stop()
+    this.#localTargetLists.stop()
   }
 
   /** Whether this node's heartbeats have just been interrupted, while another node was there to take its work. */
@@ -229,6 +239,8 @@ export class WorkAssigner {
     this.nodes.poll()
     this.assign()
     this.#checkTargetsIfDue(heard)
+    // During an upgrade, another machine may scrape a newly labelled target until its record is written
+    if (!this.#followsNodeLabels) this.#recordNodeLabels(this.known.targets())
   }
 
   #pollInventories(candidates: readonly NodeId[]): void {
@@ -248,6 +260,11 @@ export class WorkAssigner {
     const targets = this.known.targets()
     this.#compareTargets(targets, candidates)
     this.#recordLocalTargets(targets)
+    this.#recordNodeLabels(targets)
+  }
+
+  #recordNodeLabels(targets: readonly WorkItem[]): void {
+    if (!this.#node.isPartitioned) void this.#labelRecords.poll(this.#node.table, this.#assignment(), targets)
   }
 
   #compareTargets(targets: readonly WorkItem[], candidates: readonly NodeId[]): void {
@@ -269,8 +286,9 @@ export class WorkAssigner {
     const { number, table } = this.#node
     const assignment = this.#assignment()
     const scraped = targets.filter((target) => {
-      // A target whose label `instance` names a node needs no record
-      if (!isPinned(assignment, target) || table.nodes.some((node) => isNamedAfter(target, node))) return false
+      // A target that names its node must not decide for other targets with its `instance`
+      if (!isPinned(assignment, target) || target.nodeLabel !== undefined) return false
+      if (table.nodes.some((node) => isNamedAfter(target, node))) return false
       const { node, reason } = ownerOf(assignment, target)
       return node === number && reason === 'own-machine'
     })
@@ -289,6 +307,10 @@ export class WorkAssigner {
     return allSupport(this.#node.table, 'localInstances')
   }
 
+  get #followsNodeLabels(): boolean {
+    return allSupport(this.#node.table, 'nodeLabels')
+  }
+
   /** The number of targets that no other member knows; undefined while this node takes no work. */
   get soleTargetCount(): number | undefined {
     const { number } = this.#node
@@ -297,8 +319,25 @@ export class WorkAssigner {
   }
 
   get localTargets(): LocalTargetHome[] {
-    const targets = this.known.targets().filter(({ job }) => job !== ownMetricsJob)
-    return localTargetHomes(this.#assignment(), this.#node.number, targets)
+    return localTargetHomes(this.#assignment(), this.#node.number, this.#configuredTargets)
+  }
+
+  get unscrapedTargets(): UnscrapedTarget[] {
+    const assignment = this.#assignment()
+    return this.#configuredTargets.flatMap((target) => asUnscraped(assignment, this.#node.number, target) ?? [])
+  }
+
+  get #configuredTargets(): WorkItem[] {
+    return this.known.targets().filter(({ job }) => job !== ownMetricsJob)
+  }
+
+  /** Collects the members' targets, and returns a function that plans their assignment on the newest table. */
+  async prepareAssignment(
+    node: NodeId,
+    instances: readonly string[],
+  ): Promise<(table: ClusterTable) => AssignmentPlan> {
+    const targets = await this.#localTargetLists.ofMembers(this.#node.table, this.#assignment().nodes, instances)
+    return (table) => planAssignment(this.#assignment(table), node, instances, targets)
   }
 
   /** Recomputes this node's share of the work. */
@@ -306,20 +345,27 @@ export class WorkAssigner {
     this.work.update(this.#assignment(), (node) => this.nodes.stoppedMs(node), restart)
   }
 
-  #assignment(): Assignment {
-    const nodes = this.#node.table.nodes.map((node) => this.#factsOf(node))
-    const { work: slots, localInstances, nats } = this.#node.table
-    const rules = rulesForLocalTargets(nodes, { runsNatsItself: nats !== undefined })
-    const placesProbesBySlot = !this.#allPinByInstance
-    return { slots, nodes, localInstances, usesFullKeys: this.#usesFullKeys, placesProbesBySlot, ...rules }
+  #assignment(table = this.#node.table): Assignment {
+    const nodes = table.nodes.map((node) => this.#factsOf(node))
+    return {
+      slots: table.work,
+      nodes,
+      localInstances: table.localInstances,
+      awaitedOwners: table.awaitedOwners,
+      usesFullKeys: this.#usesFullKeys,
+      placesProbesBySlot: !this.#allPinByInstance,
+      followsNodeLabels: this.#followsNodeLabels,
+      ...rulesForLocalTargets(nodes, table),
+    }
   }
 
   #factsOf(node: ClusterNode): NodeFacts {
-    const { number, name, address } = node
+    const { number, name, formerNames, address } = node
     const condition = this.nodes.conditionOf(node)
     return {
       ...condition,
       name,
+      formerNames,
       host: machineOf(address),
       assumesEqualTargets: assumesEqualTargets(this.#liveness.latestOf(number)),
       missingTargets: this.#comparison.missingOn(number),
@@ -332,14 +378,14 @@ export class WorkAssigner {
 /** Chooses how targets such as localhost:9100 are placed, in a way that all nodes agree with. */
 function rulesForLocalTargets(
   nodes: readonly NodeFacts[],
-  { runsNatsItself }: Readonly<{ runsNatsItself: boolean }>,
+  { nats, awaitedOwners = [] }: ClusterTable,
 ): Pick<Assignment, 'pinsLocalTargets' | 'prefersFirstNode'> {
-  // Under this condition, a node that assumes equal targets keeps loopback targets on the hive's first node. Otherwise
+  // If the hive runs NATS itself, a node that assumes equal targets keeps loopback targets on the first node. Otherwise
   // it places such targets by slot, and all nodes must do the same.
-  const prefersFirstNode = runsNatsItself && nodes.some(({ host }) => host !== 'localhost')
+  const prefersFirstNode = nats !== undefined && nodes.some(({ host }) => host !== 'localhost')
   const mustPlaceBySlot = !prefersFirstNode && candidatesOf(nodes).some((node) => node.assumesEqualTargets)
 
-  // On a single machine, a local target means the same program to all nodes
-  const hasSeveralMachines = nodes.some(({ host }) => host !== nodes[0]!.host)
+  // On a single machine, a local target means the same program to all nodes. A restored hive may await more machines
+  const hasSeveralMachines = awaitedOwners.length > 0 || nodes.some(({ host }) => host !== nodes[0]!.host)
   return { pinsLocalTargets: hasSeveralMachines && !mustPlaceBySlot, prefersFirstNode }
 }

@@ -12,6 +12,7 @@ import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { hasDifferentKeys, isPinned, ownerOf, type Assignment } from '../../cluster/placement/work-owner.ts'
 import { ownerText } from '../../cluster/placement/owner-texts.ts'
+import { asUnscraped, unscrapedError } from '../../cluster/placement/unscraped-targets.ts'
 import type { ScrapeDuty, WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 import { ownMetricsJob } from '../../src/ingest/scrape/own-metrics.ts'
@@ -120,8 +121,16 @@ export class OwnWork implements WorkShare {
   /** Why an item has its owner, in words; undefined if the table simply assigns it. */
   ownerReason(item: WorkItem): string | undefined {
     if (item.job === ownMetricsJob) return undefined
+    const unscraped = asUnscraped(this.#current, this.#node, item)
+    if (unscraped !== undefined) return unscrapedError(unscraped)
+
     const isTarget = item.job !== ''
     return ownerText(this.#current, ownerOf(this.#current, item), isTarget)
+  }
+
+  whyUnowned(item: WorkItem): string | undefined {
+    const unscraped = item.job === ownMetricsJob ? undefined : asUnscraped(this.#current, this.#node, item)
+    return unscraped === undefined || unscraped.isRecordedDown ? undefined : unscrapedError(unscraped)
   }
 
   /**
@@ -134,7 +143,7 @@ export class OwnWork implements WorkShare {
     const { node, reason } = ownerOf(this.#current, item)
     // The scrapes of a handover would reach the program on the wrong machine
     if (node !== this.#node) return 'skip'
-    return reason === 'unscraped' ? 'record-down' : 'scrape'
+    return reason === 'unscraped' || reason === 'unknown-machine' ? 'record-down' : 'scrape'
   }
 
   /** Each node owns the job for its own metrics, which it reads from within its process. */
@@ -204,6 +213,8 @@ function isSameAssignment(a: Assignment, b: Assignment): boolean {
     a.pinsLocalTargets === b.pinsLocalTargets &&
     a.placesProbesBySlot === b.placesProbesBySlot &&
     isSameList(a.localInstances ?? [], b.localInstances ?? [], (x, y) => x.hash === y.hash && x.node === y.node) &&
+    a.followsNodeLabels === b.followsNodeLabels &&
+    isSameList(a.awaitedOwners ?? [], b.awaitedOwners ?? [], (x, y) => x.name === y.name) &&
     a.prefersFirstNode === b.prefersFirstNode &&
     isSameList(a.nodes, b.nodes, hasSameFacts)
   )
@@ -215,5 +226,7 @@ function isSameList<T>(a: readonly T[], b: readonly T[], isSame: (a: T, b: T) =>
 
 function hasSameFacts(a: NodeFacts, b: NodeFacts): boolean {
   const facts = Object.keys({ ...a, ...b }) as (keyof NodeFacts)[]
-  return facts.every((fact) => (fact === 'failingJobs' ? isSameList(a[fact], b[fact]) : a[fact] === b[fact]))
+  return facts.every((fact) =>
+    fact === 'failingJobs' || fact === 'formerNames' ? isSameList(a[fact] ?? [], b[fact] ?? []) : a[fact] === b[fact],
+  )
 }

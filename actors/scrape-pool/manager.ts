@@ -12,8 +12,7 @@ import { sliceMs, takeSlices } from '../../src/core/base/slices.ts'
 import type { Steps } from '../../src/core/base/steps.ts'
 import { noteWork } from '../../src/core/base/work.ts'
 import type { Appender } from '../../src/core/model/appender.ts'
-import { printDuration } from '../../src/core/model/duration.ts'
-import type { Labels } from '../../src/core/model/labels.ts'
+import { compareText, type Labels } from '../../src/core/model/labels.ts'
 import type { TargetGroup } from '../../src/core/model/target-group.ts'
 import { BodyMemory } from '../../src/core/ports/body-buffer.ts'
 import type { RelabelRule } from '../../src/ingest/relabel/rule.ts'
@@ -30,6 +29,7 @@ import type { Pause, TargetAddress } from '../../protocols/bus/control.ts'
 import type { ActiveTarget, DroppedTarget, RelabelStep, TargetMetadata } from '../../protocols/bus/status.ts'
 import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
+import { configuredStatus, unownedStatus } from './target-status.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -211,14 +211,19 @@ export class ScrapeManager {
     return [...this.#jobs.keys()].sort()
   }
 
-  /** Active targets, sorted by pool and URL. @param pool '' for all pools. */
+  /**
+   * Active targets, sorted by pool and URL. In a hive, they include those that nobody scrapes.
+   * @param pool '' for all pools.
+   */
   activeTargets(pool = ''): readonly ActiveTarget[] {
-    return this.#poolsNamed(pool).flatMap((name) =>
-      this.#jobs
-        .get(name)!
-        .pool.active()
-        .map((scrape) => this.#status(name, scrape)),
-    )
+    return this.#poolsNamed(pool).flatMap((name) => {
+      const targets = this.#jobs.get(name)!.pool
+      const scraped = targets.active().map((scrape) => this.#status(name, scrape))
+      const unowned = Array.from(targets.unowned(), ([target, why]) => unownedStatus(name, target, why))
+      return unowned.length === 0
+        ? scraped
+        : [...scraped, ...unowned].sort((a, b) => compareText(a.scrapeUrl, b.scrapeUrl))
+    })
   }
 
   /** Scrapes targets of a pool now; see `scrapeNow` in protocols/bus/control.ts. */
@@ -279,16 +284,11 @@ export class ScrapeManager {
     const pausedUntilMs = this.#slotting.pausedUntilMs(scrapePool, target.url)
     const ownerReason = this.#jobs.get(scrapePool)?.pool.ownerReason(scrape)
     return {
-      scrapePool,
-      discoveredLabels: target.discovered,
-      labels: target.labels,
-      scrapeUrl: target.url,
+      ...configuredStatus(scrapePool, target),
       lastError: scrape.lastError,
       lastScrapeMs: scrape.lastScrapeMs,
       lastScrapeDurationMs: scrape.lastDurationMs,
       health: scrape.health,
-      scrapeInterval: printDuration(target.intervalMs),
-      scrapeTimeout: printDuration(target.timeoutMs),
       ...(pausedUntilMs > 0 && { pausedUntilMs }),
       ...(scrape.isMoving() && { isMoving: true }),
       ...(ownerReason !== undefined && { ownerReason }),

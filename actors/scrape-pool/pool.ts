@@ -312,6 +312,13 @@ export class ScrapePool {
     return reason === lastError ? undefined : reason
   }
 
+  /** In a hive: the targets that no node scrapes or records as down, each with the reason. */
+  *unowned(): Iterable<readonly [Target, string]> {
+    const { share } = this.#slotting
+    const explain = (item: WorkItem): string | undefined => share?.whyUnowned?.(item)
+    for (const group of this.#relabelled) yield* group.explained(explain)
+  }
+
   /** In a hive: a target of any node. */
   find(keyHash: number): Target | undefined {
     return this.#relabelled

@@ -71,6 +71,14 @@ export class RelabelledGroup {
     return shared && (shared.target ?? this.#targetAt(shared.index))
   }
 
+  /** In a hive: the targets of other nodes for which `explain` has a text. */
+  *explained(explain: (item: WorkItem) => string | undefined): Iterable<readonly [Target, string]> {
+    for (const { index, item, target } of this.#shared) {
+      const text = target === null ? explain(item) : undefined
+      if (text !== undefined) yield [this.#targetAt(index), text]
+    }
+  }
+
   *dropped(): Iterable<Labels> {
     for (const index of this.#dropped)
       yield discoveredLabels(this.#job.options, this.#group.targets[index]!, this.#group.labels)

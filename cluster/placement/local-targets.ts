@@ -1,45 +1,113 @@
 // Decides which machine a local target means. `localhost:9100` is another program on each machine, and the samples of
-// two machines must not meet in one series. So each value of the label `instance` has one machine:
+// two machines must not meet in one series. So each target has one machine:
 //
-//   1. that of the node that it names, as in instance="second:9100"
-//   2. or else that of the node that the table records for it
-//   3. or else that of the oldest member, which then records itself
+//   1. that of the node in its label `__promhive_node__`
+//   2. or else that of the node that its `instance` names, as in instance="second:9100"
+//   3. or else that of the node that the table records for its labels, or else for its `instance` (local-records.ts)
+//   4. or else that of the oldest member, which then records itself
 //
-// Only `promhive cluster assign` changes a record. The rules ignore which nodes have the target, because a job that one
-// node has loaded early cannot be told from a job that only this node is meant to have.
-//
-// Release 0.8 recorded a machine for each set of labels. These records are still valid, and come before rule 2.
-import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/core/model/ids.ts'
+// The rules ignore which nodes have the target, because a job that one node has loaded early cannot be told from a job
+// that only this node is meant to have.
+import type { LocalInstance, NamedOwner } from '../../protocols/bus/cluster-table.ts'
 import { preferring, type NodeFacts } from './node-facts.ts'
 import { hashOf } from './plan-work.ts'
 import type { WorkItem } from './work-item.ts'
 
-/** Keeps the table small. */
-export const localInstancesMax = 1_000
+/** All that the machine of a target depends on. */
+export type Machines = Readonly<{
+  /** All nodes in the order of the table, including those that have left. */
+  nodes: readonly NodeFacts[]
+  /** From the table: the machines to which local targets are pinned. */
+  localInstances?: readonly LocalInstance[] | undefined
+  /** From the table: the records of a backup whose nodes have not joined yet. */
+  awaitedOwners?: readonly NamedOwner[] | undefined
+  /** Whether rule 1 is in use. It is not while a member lacks the capability `nodeLabels`. */
+  followsNodeLabels?: boolean
+}>
 
-type Records = readonly LocalInstance[]
-type Hive = Readonly<{ nodes: readonly NodeFacts[]; localInstances?: Records | undefined }>
+/** What a target says about its machine. */
+export type LocalTarget = Pick<WorkItem, 'job' | 'instance' | 'labelsHash' | 'nodeLabel'>
 
-/** The nodes on the target's machine, oldest first. A node that replaces another under the same name is among them. */
-export function nodesOnMachineOf({ nodes, localInstances = [] }: Hive, target: WorkItem): readonly NodeFacts[] {
+export type TargetMachine = Readonly<{
+  /** `hive` stands for a record and for the default, which `promhive cluster assign` can change. */
+  chosenBy: 'label' | 'instance' | 'hive'
+  /** The name of its node. */
+  name: string
+  /** The nodes on the machine, and one that replaces a drained one of these. Empty if no node has the name. */
+  nodes: readonly NodeFacts[]
+}>
+
+type NodeNames = Pick<NodeFacts, 'name' | 'formerNames' | 'absence'>
+type NodePlace = Pick<NodeFacts, 'number' | 'name' | 'host' | 'absence'>
+
+export function machineOfTarget(hive: Machines, target: LocalTarget): TargetMachine {
+  const { nodes } = hive
+  if (hive.followsNodeLabels === true && target.nodeLabel !== undefined) {
+    const named = nodeNamed(nodes, target.nodeLabel)
+    if (named === undefined) return { chosenBy: 'label', name: target.nodeLabel, nodes: [] }
+
+    const neighbours = nodes.filter((node) => node !== named && isOnMachineOf(named, node))
+    return { chosenBy: 'label', name: named.name, nodes: [named, ...neighbours] }
+  }
+
   const namesakes = nodes.filter((node) => isNamedAfter(target, node))
-  if (namesakes.length > 0) return namesakes
+  if (namesakes.length > 0) return { chosenBy: 'instance', name: namesakes[0]!.name, nodes: namesakes }
 
-  const recordOf = (hash: number | undefined) => localInstances.find((one) => one.hash === hash)
-  const record = recordOf(target.labelsHash) ?? recordOf(instanceHashOf(target))
-  const oldestMember = preferring(nodes, ({ absence }) => absence !== 'left')[0]!
-  const home = nodes.find(({ number }) => number === record?.node) ?? oldestMember
-  return nodes.filter((node) => isOnMachineOf(home, node))
+  const recorded = recordedMachine(hive, target.labelsHash) ?? recordedMachine(hive, instanceHashOf(target))
+  if (recorded !== undefined) return recorded
+
+  const awaited = hive.awaitedOwners?.find((owner) => isNamedAfter(target, owner))
+  return awaited === undefined ? machineOfNode(nodes, preferring(nodes, isMember)[0]!) : awaitedMachine(awaited)
 }
 
-function isOnMachineOf(home: NodeFacts, node: NodeFacts): boolean {
-  return node.name === home.name || node.host === home.host || (home.absence === 'left' && replaces(node, home))
+function recordedMachine(
+  { nodes, localInstances, awaitedOwners }: Machines,
+  hash: number | undefined,
+): TargetMachine | undefined {
+  if (hash === undefined) return undefined
+
+  const record = localInstances?.find((one) => one.hash === hash)
+  const home = nodes.find(({ number }) => number === record?.node)
+  if (home !== undefined) return machineOfNode(nodes, home)
+
+  const awaited = awaitedOwners?.find(({ hashes }) => hashes.includes(hash))
+  return awaited && awaitedMachine(awaited)
+}
+
+function awaitedMachine({ name }: NamedOwner): TargetMachine {
+  return { chosenBy: 'hive', name, nodes: [] }
+}
+
+function machineOfNode(nodes: readonly NodeFacts[], home: NodeFacts): TargetMachine {
+  return { chosenBy: 'hive', name: home.name, nodes: nodes.filter((node) => isOnMachineOf(home, node)) }
+}
+
+/** The node that a value of `__promhive_node__` means. A member wins over a drained node, and a name over a former one. */
+export function nodeNamed<Node extends NodeNames>(nodes: readonly Node[], label: string): Node | undefined {
+  const findAmong = (some: readonly Node[]): Node | undefined =>
+    some.find(({ name }) => name === label) ??
+    some.find(({ name }) => withoutPort(name) === label) ??
+    some.find(({ formerNames = [] }) => formerNames.some((name) => name === label || withoutPort(name) === label))
+  return findAmong(nodes.filter(isMember)) ?? findAmong(nodes)
+}
+
+export function isMember({ absence }: Pick<NodeFacts, 'absence'>): boolean {
+  return absence !== 'left'
+}
+
+export function isOnMachineOf(home: NodePlace, node: NodePlace): boolean {
+  return node.name === home.name || node.host === home.host || (!isMember(home) && replaces(node, home))
 }
 
 /** A replacement that joins from another address before the drain gets its number appended to the name. */
 export function replaces(node: Pick<NodeFacts, 'name' | 'number'>, old: Pick<NodeFacts, 'name'>): boolean {
   return node.name === `${old.name}-${node.number}`
+}
+
+/** Whether the target itself names this node, by rule 1 or 2. */
+export function namesNode(hive: Machines, target: LocalTarget, node: NodeFacts): boolean {
+  const hasLabel = hive.followsNodeLabels === true && target.nodeLabel !== undefined
+  return hasLabel ? nodeNamed(hive.nodes, target.nodeLabel) === node : isNamedAfter(target, node)
 }
 
 /** With external NATS, the default name of a node has a port, which `instance` need not repeat. */
@@ -52,42 +120,5 @@ export function instanceHostOf({ instance }: Pick<WorkItem, 'instance'>): string
   return instance === undefined ? undefined : withoutPort(instance)
 }
 
-/**
- * Records a node for those of its targets that have no record yet. Returns null if there is nothing to add, or no room.
- * Records outlast their targets, which other nodes may still have. They are dropped only to make room.
- * @param recordsLabels whether to add the records that release 0.8 needs, too.
- */
-export function withScraped(
-  records: Records,
-  node: NodeId,
-  scraped: readonly WorkItem[],
-  { recordsLabels }: Readonly<{ recordsLabels: boolean }>,
-): Records | null {
-  const inUse = new Set(scraped.flatMap((target) => [instanceHashOf(target), target.labelsHash!]))
-  const wanted = recordsLabels ? inUse : new Set(scraped.map(instanceHashOf))
-  const added = [...wanted.difference(new Set(records.map(({ hash }) => hash)))].map((hash) => ({ hash, node }))
-
-  const hasRoom = records.length + added.length <= localInstancesMax
-  const kept = hasRoom ? records : records.filter((one) => one.node !== node || inUse.has(one.hash))
-  const fitting = added.slice(0, Math.max(0, localInstancesMax - kept.length))
-  return fitting.length > 0 ? [...kept, ...fitting] : null
-}
-
-/** Gives instances to a node. `known` targets with these instances may have records of release 0.8, which follow. */
-export function withAssigned(
-  records: Records,
-  node: NodeId,
-  instances: readonly string[],
-  known: readonly WorkItem[],
-): Records {
-  const hashes = new Set(instances.map((instance) => instanceHashOf({ instance })))
-  const labelsHashes = new Set(known.filter((one) => hashes.has(instanceHashOf(one))).map((one) => one.labelsHash))
-
-  const others = records
-    .filter(({ hash }) => !hashes.has(hash))
-    .map((record) => (labelsHashes.has(record.hash) ? { ...record, node } : record))
-  return [...others, ...Array.from(hashes, (hash) => ({ hash, node }))]
-}
-
-const instanceHashOf = ({ instance = '' }: Pick<WorkItem, 'instance'>): number => hashOf(instance)
+export const instanceHashOf = ({ instance = '' }: Pick<WorkItem, 'instance'>): number => hashOf(instance)
 const withoutPort = (address: string): string => address.replace(/:\d+$/, '')

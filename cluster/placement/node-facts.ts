@@ -44,6 +44,7 @@ export type NodeCondition = Readonly<{
 export type NodeFacts = NodeCondition &
   Readonly<{
     name: string
+    formerNames?: readonly string[] | undefined
     /** The host in its address. */
     host: string
     /**

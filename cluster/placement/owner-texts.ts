@@ -15,10 +15,10 @@ const obstacleTexts: Readonly<Record<Obstacle, string>> = {
   'job-failing': 'cannot discover or reach the targets, or is sending a large spool',
 }
 
-/** Undefined in the usual case. */
+/** Undefined in the usual case. unscraped-targets.ts explains the cases in which the operator must act. */
 export function ownerText({ nodes }: Assignment, ownership: Ownership, isTarget: boolean): string | undefined {
   const nameOf = (node: NodeId): string => nodes.find(({ number }) => number === node)?.name ?? `node ${node}`
-  if (ownership.node === 0) return undefined
+  if (ownership.node === 0 || ownership.reason === 'unknown-machine') return undefined
 
   const owner = nameOf(ownership.node)
   if (!('obstacle' in ownership)) return ownership.reason === 'assigned' ? undefined : `On the machine of ${owner}`
@@ -28,6 +28,5 @@ export function ownerText({ nodes }: Assignment, ownership: Ownership, isTarget:
   const why = obstacle === 'job-failing' && !isTarget ? 'is sending a large spool' : obstacleTexts[obstacle]
   if (reason === 'stand-in') return `Node ${owner} stands in for ${nameOf(insteadOf)}, which ${why}`
 
-  const error = `not scraped: this address means the machine of ${nameOf(insteadOf)}, which ${why}`
-  return obstacle === 'left' ? `${error}. To choose another, run promhive cluster assign NODE INSTANCE` : error
+  return `not scraped: this address means the machine of ${nameOf(insteadOf)}, which ${why}`
 }

@@ -2,10 +2,14 @@
 // target of the whole hive, so an item has hashes in place of URLs and labels.
 //
 // A target on a loopback address or a Unix socket is usually local: its address means another program on each machine.
-// The exceptions are probes of other hosts, targets behind a proxy, and the embedded Pushgateway.
+// The exceptions are probes of other hosts, targets behind a proxy, and the embedded Pushgateway. Any target can name
+// its machine with the label `__promhive_node__`.
 import { labelValue, type Labels } from '../../src/core/model/labels.ts'
 import { isLoopbackUrl, isProbeUrl, probesLoopback } from '../../src/core/model/net/url.ts'
 import { hashOf, mixed } from './plan-work.ts'
+
+/** Like all labels that begin with `__`, it does not become a label of the target's series. */
+export const nodeLabelName = '__promhive_node__'
 
 /** Something that one node does for the whole hive. */
 export type WorkItem = Readonly<{
@@ -22,19 +26,31 @@ export type WorkItem = Readonly<{
   job: string
   /** Whether two nodes must not do it at the same time. */
   isExclusive: boolean
-  /** Only of a target on loopback or a Unix socket: its label `instance`, which selects its machine. */
+  /** The value of a target's label `__promhive_node__`. */
+  nodeLabel?: string
+  /** Only of a target on loopback, at a Unix socket or with a `nodeLabel`: its label `instance`. */
   instance?: string
-  /** Of a local target: the hash of its labels, by which release 0.8 recorded its machine. */
+  /** Of a local target, or one with a `nodeLabel`: the hash of the labels of its series. */
   labelsHash?: number
   /** Set for a local target: the kind of its address. A `probe` asks a local prober about a local address. */
   local?: 'loopback' | 'socket' | 'probe'
+  /** Set for a target on loopback that gives the same samples on every machine. */
+  isSharedLoopback?: true
 }>
 
+type ItemSource = Readonly<{ url: string; labels: Labels; allLabels?: Labels; key: string; unixSocket?: string }>
+
 /** @param isSameEverywhere whether its loopback address gives the same samples on every machine. */
-export function targetItem(
+export function targetItem(job: string, target: ItemSource, isSameEverywhere = false): WorkItem {
+  const item = itemByAddress(job, target, isSameEverywhere)
+  const nodeLabel = labelValue(target.allLabels ?? target.labels, nodeLabelName)
+  return nodeLabel === '' ? item : { ...item, ...seriesIdentity(target.labels), nodeLabel }
+}
+
+function itemByAddress(
   job: string,
-  { url, labels, key, unixSocket = '' }: Readonly<{ url: string; labels: Labels; key: string; unixSocket?: string }>,
-  isSameEverywhere = false,
+  { url, labels, key, unixSocket = '' }: ItemSource,
+  isSameEverywhere: boolean,
 ): WorkItem {
   // The address is usually in both the URL and `instance`. Text that occurs twice cancels out in the low bits of
   // `hashOf`, which select the slot, so the bits are mixed.
@@ -44,16 +60,20 @@ export function targetItem(
   const hasLoopbackUrl = isLoopbackUrl(url)
   if (!hasLoopbackUrl && unixSocket === '') return item
 
-  const instance = labelValue(labels, 'instance')
-  const localItem = { ...item, instance, labelsHash: hashOf(labels.join('\xff')) }
+  const localItem = { ...item, ...seriesIdentity(labels) }
   const isShared = hasLoopbackUrl && isSameEverywhere
   if (isProbeUrl(url)) return probesLoopback(url) && !isShared ? { ...localItem, local: 'probe' } : item
-  return isShared ? { ...item, instance } : { ...localItem, local: hasLoopbackUrl ? 'loopback' : 'socket' }
+  if (isShared) return { ...item, instance: localItem.instance, isSharedLoopback: true }
+  return { ...localItem, local: hasLoopbackUrl ? 'loopback' : 'socket' }
+}
+
+function seriesIdentity(labels: Labels): Readonly<{ instance: string; labelsHash: number }> {
+  return { instance: labelValue(labels, 'instance'), labelsHash: hashOf(labels.join('\xff')) }
 }
 
 /** Whether an item is a target on a loopback address, local or not. Probes do not count. */
-export function isLoopback({ instance, local = 'loopback' }: WorkItem): boolean {
-  return instance !== undefined && local === 'loopback'
+export function isLoopback({ local, isSharedLoopback }: WorkItem): boolean {
+  return local === 'loopback' || isSharedLoopback === true
 }
 
 /** The item as it is placed while a node uses full keys (actors/membership/older-nodes.ts). */

@@ -2,9 +2,9 @@
 //
 //   by slot      The usual rule. The hash of the item's key selects a slot, and the table assigns each slot to a node.
 //                If that node cannot do the item, another one stands in.
-//   pinned       For a local target, such as localhost:9100, whose address means another program on each machine. Only
-//                one machine may scrape it (local-targets.ts), as configured there. While no node works on that
-//                machine, another node records `up` 0.
+//   pinned       For a local target, such as localhost:9100, whose address means another program on each machine, and
+//                for one with the label `__promhive_node__`. Only one machine may scrape it (local-targets.ts), as
+//                configured there. While no node works on that machine, another node records `up` 0.
 //   first node   For loopback targets that are not pinned, such as the embedded Pushgateway, in a hive that runs NATS
 //                itself. They stay with the hive's first node.
 //
@@ -15,31 +15,27 @@
 // Each node decides for itself, so all must get the same result. During an upgrade, a node may assume equal targets
 // (`assumesEqualTargets`). It pins none, so the other two rules place its loopback targets. It also ignores which nodes
 // are slow or lack a target.
-import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
-import { instanceHostOf, isNamedAfter, nodesOnMachineOf } from './local-targets.ts'
+import { instanceHostOf, machineOfTarget, namesNode, type Machines } from './local-targets.ts'
 import { candidatesOf, lacks, preferring, type Absence, type NodeFacts } from './node-facts.ts'
 import { standIn } from './plan-work.ts'
 import { isLoopback, withFullKey, type WorkItem } from './work-item.ts'
 
 /** All that ownership depends on. */
-export type Assignment = Readonly<{
-  /** The table's node for each slot. */
-  slots: readonly NodeId[]
-  /** All nodes in the order of the table, including those that have left. */
-  nodes: readonly NodeFacts[]
-  /** From the table: the machines to which local targets are pinned. */
-  localInstances?: readonly LocalInstance[] | undefined
-  /** Whether a target's key includes its scrape options, as it must while any candidate's does. */
-  usesFullKeys?: boolean
-  /** Whether the rule "pinned" is in use. */
-  pinsLocalTargets?: boolean
-  /** Whether that rule leaves out probes, as it must while a member lacks the capability `localInstances`. */
-  placesProbesBySlot?: boolean
-  /** Whether the rule "first node" is in use. */
-  prefersFirstNode?: boolean
-}>
+export type Assignment = Machines &
+  Readonly<{
+    /** The table's node for each slot. */
+    slots: readonly NodeId[]
+    /** Whether a target's key includes its scrape options, as it must while any candidate's does. */
+    usesFullKeys?: boolean
+    /** Whether the rule "pinned" is in use for local targets. */
+    pinsLocalTargets?: boolean
+    /** Whether that rule leaves out probes, as it must while a member lacks the capability `localInstances`. */
+    placesProbesBySlot?: boolean
+    /** Whether the rule "first node" is in use. */
+    prefersFirstNode?: boolean
+  }>
 
 /** Why a node does not do an item. */
 export type Obstacle = Absence | 'not-configured' | 'not-discovered' | 'job-failing'
@@ -52,9 +48,11 @@ const nobody: NodeId = 0
  * - `own-machine`: the target is on the node's machine.
  * - `stand-in`: the node of the slot cannot do it.
  * - `unscraped`: no node works on the machine of a local target, so the owner records `up` 0 without a request.
+ * - `unknown-machine`: likewise, because no node has the name of the target's machine.
  */
 export type Ownership = Readonly<
   | { node: NodeId; reason: 'assigned' | 'own-machine' }
+  | { node: NodeId; reason: 'unknown-machine' }
   | { node: NodeId; reason: 'stand-in' | 'unscraped'; insteadOf: NodeId; obstacle: Obstacle }
 >
 
@@ -63,13 +61,17 @@ export function ownerOf(assignment: Assignment, item: WorkItem): Ownership {
   return isPinned(assignment, item) ? ownerOfPinned(assignment, item) : ownerOfUnpinned(assignment, item)
 }
 
-export function isPinned({ pinsLocalTargets, placesProbesBySlot }: Assignment, { local }: WorkItem): boolean {
+export function isPinned(assignment: Assignment, { local, nodeLabel }: WorkItem): boolean {
+  const { followsNodeLabels, pinsLocalTargets, placesProbesBySlot } = assignment
+  if (nodeLabel !== undefined && followsNodeLabels === true) return true
   return pinsLocalTargets === true && local !== undefined && (local !== 'probe' || placesProbesBySlot !== true)
 }
 
 function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   const candidates = candidatesOf(assignment.nodes)
-  const onMachine = nodesOnMachineOf(assignment, target)
+  const onMachine = machineOfTarget(assignment, target).nodes
+  if (onMachine.length === 0) return { node: recorderOf(target, candidates), reason: 'unknown-machine' }
+
   // A node that lacks the target owns it all the same. An edit has reached only some nodes then, which is no outage
   const working = onMachine.filter((node) => candidates.includes(node))
   const [owner] = preferring(working, (node) => !lacks(node, target))
@@ -90,11 +92,13 @@ function ownerOfUnscraped(
   const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, target)! } as const
 
   // Nothing is recorded during a restart, so that alerts stay as they are
-  if (home.isLongAbsent !== true) return { ...unscraped, node: nobody }
+  return { ...unscraped, node: home.isLongAbsent === true ? recorderOf(target, candidates) : nobody }
+}
 
+function recorderOf(target: WorkItem, candidates: readonly NodeFacts[]): NodeId {
   const { holders } = placementOf(candidates, target, { usesFullKeys: false })
   const recorder = holders.find((node) => node.assumesEqualTargets !== true && !lacks(node, target))
-  return { ...unscraped, node: recorder?.number ?? nobody }
+  return recorder?.number ?? nobody
 }
 
 function ownerOfUnpinned(assignment: Assignment, item: WorkItem): Ownership {
@@ -185,14 +189,17 @@ export function hasDifferentKeys({ nodes, usesFullKeys }: Assignment, { nameHash
 
 /**
  * Those of a node's targets that no other member knows, and that would therefore vanish with the node, without `up` 0.
- * Targets that are named after the node are left out, because they are meant to end with it.
+ * Targets that name the node are left out, because they are meant to end with it.
  */
-export function soleTargets({ nodes }: Assignment, own: NodeId, targets: readonly WorkItem[]): WorkItem[] {
+export function soleTargets(assignment: Assignment, own: NodeId, targets: readonly WorkItem[]): WorkItem[] {
+  const { nodes } = assignment
   const node = nodes.find(({ number }) => number === own)!
   const others = nodes.filter((other) => other !== node && other.absence !== 'left')
   if (others.length === 0) return []
 
   const isUnknownTo = (other: NodeFacts, target: WorkItem): boolean =>
     lacks(other, target) || (other.inventory !== null && !other.inventory.names.has(target.nameHash!))
-  return targets.filter((target) => others.every((other) => isUnknownTo(other, target)) && !isNamedAfter(target, node))
+  return targets.filter(
+    (target) => others.every((other) => isUnknownTo(other, target)) && !namesNode(assignment, target, node),
+  )
 }

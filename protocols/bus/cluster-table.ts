@@ -27,6 +27,8 @@ export type ClusterNode = Readonly<{
   /** Numbers start at 1 and never change. */
   number: NodeId
   name: string
+  /** Earlier names, by which the labels of targets may still name it. Releases up to 0.9 drop this field. */
+  formerNames?: readonly string[] | undefined
   /** Replicas of a shard are placed in different zones if there are several; '' for none. */
   zone: string
   /** The address of its HTTP server for other nodes: http://host:port, with the route prefix if there is one. */
@@ -116,6 +118,9 @@ export type TableRow = Readonly<{
 /** The node of local targets, such as localhost:9100. `hash` is of their `instance`, or of one target's labels. */
 export type LocalInstance = Readonly<{ hash: number; node: NodeId }>
 
+/** A node as a backup has it: by its names, and with the `hash` of each of its records of local targets. */
+export type NamedOwner = Readonly<{ name: string; formerNames: readonly string[]; hashes: readonly number[] }>
+
 export type ClusterTable = Readonly<{
   /** Raised only when all nodes can read the new one. */
   format: number
@@ -146,6 +151,8 @@ export type ClusterTable = Readonly<{
   work: readonly NodeId[]
   /** See cluster/placement/local-targets.ts. Releases up to 0.7 drop this field, and its nodes then write it again. */
   localInstances?: readonly LocalInstance[] | undefined
+  /** In a restored hive: the nodes of the backup that have not joined yet. Releases up to 0.9 drop this field. */
+  awaitedOwners?: readonly NamedOwner[] | undefined
   /** The NATS servers, if the hive manages them. Releases that lack this field cannot connect to such a hive. */
   nats?: Generation | undefined
 }>
@@ -157,6 +164,7 @@ const state = textOf(
 const node = object({
   number: count,
   name: text,
+  formerNames: withDefault<readonly string[] | undefined>(list(text), undefined),
   zone: text,
   address: text,
   certificate: withDefault<string | undefined>(text, undefined),
@@ -188,6 +196,7 @@ const row = object({
   lost: withDefault<readonly number[] | undefined>(list(count), undefined),
   logs: withDefault<LaterLog[] | undefined>(laterLogs, undefined),
 })
+export const namedOwnerShape = object({ name: text, formerNames: list(text), hashes: list(count) })
 const table = object({
   format: count,
   revision: count,
@@ -200,6 +209,7 @@ const table = object({
   split: withDefault<ClusterTable['split']>(object({ from: count, to: count }), undefined),
   work: list(count),
   localInstances: withDefault<LocalInstance[] | undefined>(list(object({ hash: count, node: count })), undefined),
+  awaitedOwners: withDefault<readonly NamedOwner[] | undefined>(list(namedOwnerShape), undefined),
   nats: withDefault<Generation | undefined>(generationShape, undefined),
 })
 

@@ -63,11 +63,17 @@ export const firstFormats = {
   metricUse: 7,
   /** Nodes return the samples for /federate as columns, and the main thread of the requested node writes them. */
   writtenFederation: 7,
+
+  // Release 0.10
+  /** The label `__promhive_node__` acts only through the records of local targets, which such a node follows too. */
+  nodeLabels: 8,
+  /** Such a node is not asked for its local targets before an assignment. */
+  localTargetLists: 8,
 } as const
 export type Capability = keyof typeof firstFormats
 
 /** What this release reads. */
-export const newestFormat = 7
+export const newestFormat = 8
 
 /** Release 0.1 states no format. A node that is not in the table counts as one of that release. */
 function supports(node: ClusterNode | undefined, capability: Capability): boolean {

@@ -21,7 +21,7 @@ export type ActiveTarget = Readonly<{
   scrapeTimeout: string
   /** The end of a pause; undefined if the target is not paused. */
   pausedUntilMs?: number
-  /** Set while another node of a hive may scrape the target too. */
+  /** Set while another node of a hive may scrape or list the target too. */
   isMoving?: boolean
   /** In a hive: which node does this work and why, if that is unusual. */
   ownerReason?: string

@@ -33,6 +33,9 @@ export type NeededOffsets = Readonly<{ node: NodeId; needs: readonly (readonly [
  */
 export type InventoryListing = Readonly<{ checksum: number; hashes: Uint32Array }>
 
+/** A target on loopback or at a Unix socket. cluster/placement/work-item.ts describes the fields. */
+export type ListedLocalTarget = Readonly<{ job: string; instance: string; labelsHash: number; nodeLabel?: string }>
+
 /**
  * The sender has no room for blocks that end at or before `fromMs`. Only nodes with the same size `limit` adopt this
  * cutoff, so a mistyped limit on one node deletes nothing on the others.
@@ -52,6 +55,8 @@ export type SetupSummary = Readonly<{
   missingReceivers?: readonly string[]
   /** The number of the sender's targets that no other member knows. */
   soleTargets?: number
+  /** The hashes of the labels of those targets of the sender whose label `__promhive_node__` names it. */
+  labelledTargets?: readonly number[]
 }>
 
 /**
@@ -88,6 +93,9 @@ export const subjects = {
    * response, the last inventory stays in use.
    */
   inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
+  /** Takes values of `instance`, and returns the receiver's targets with these. Without a response, an assignment fails. */
+  localTargets: (node: NodeId) =>
+    requestSubject<readonly string[], readonly ListedLocalTarget[]>(`hive.local-targets.${node}`),
   /**
    * Each query requests the node's unfinished appends, in order to hide them. After 0.5 s without a response, a rule's
    * query asks by HTTP. Other queries continue, and may see a part of an append.

@@ -9,6 +9,7 @@ export const stateFolders: readonly string[] = [
   'pushgateway',
   'rule-state',
   'saved',
+  'target-owners',
 ]
 /** Those that releases 0.3 and 0.4 ask for. They would take any other folder for a block. */
 export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
@@ -28,6 +29,9 @@ export const entryFiles: readonly string[] = [
 export const incidentsFile = 'incidents/records'
 /** See src/ingest/pushgateway/persistence.ts. It has no journal in a backup. */
 export const pushedGroupsFile = 'pushgateway/metrics'
+
+/** See actors/membership/target-owners.ts. Only the backup of a hive has it. */
+export const targetOwnersFile = 'target-owners/nodes.json'
 
 /** `path` is relative to a data directory. */
 export type BackupFile = Readonly<{ path: string; bytes: number }>

@@ -1,8 +1,23 @@
 // The response of /api/v1/cluster: plain data for `promhive cluster` and status pages.
 import type { NodeState } from './node-states.ts'
 
-/** A target on loopback or at a Unix socket, which only one machine scrapes. */
-export type LocalTargetStatus = Readonly<{ job: string; instance: string }>
+/** A target that only one machine scrapes, such as one on loopback. */
+export type LocalTargetStatus = Readonly<{
+  job: string
+  instance: string
+  /** The value of its label `__promhive_node__`, if it has one. */
+  nodeLabel?: string
+}>
+
+/** What an assignment has done with a target. */
+export type AssignedTarget = Readonly<{
+  job: string
+  instance: string
+  /** It stays on its machine if the new one does not have it (`not-configured`), or if it is `labelled` with a node. */
+  outcome: 'assigned' | 'not-configured' | 'labelled'
+  /** The node whose machine it means now. */
+  node: string
+}>
 
 export type ClusterNodeStatus = Readonly<{
   number: number
@@ -110,6 +125,9 @@ export type ClusterStatus = Readonly<{
   natsServers?: readonly NatsServerStatus[]
   machineLoss?: MachineLoss
 }>
+
+/** The response to an assignment. `assigned` is missing before release 0.10. */
+export type AssignmentStatus = ClusterStatus & Readonly<{ assigned?: readonly AssignedTarget[] }>
 
 /** Whether the hive can do without `node` for a while. If not, `reasons` describe what must change first. */
 export type StopCheck = Readonly<{

@@ -9,7 +9,7 @@ import { isLoopbackUrl } from '../core/model/net/url.ts'
 import type { TargetGroup } from '../core/model/target-group.ts'
 
 /** Other exporters of the first machine, such as that of a database, need not run on every node. */
-const jobsOfEveryNode = ['promhive', 'alertmanager', 'node']
+export const jobsOfEveryNode: readonly string[] = ['promhive', 'alertmanager', 'node']
 
 /** The machine in the label `instance` of a group with one loopback target. */
 function machineOf({ targets, labels }: TargetGroup): string | undefined {

@@ -123,12 +123,14 @@ it('a loopback target does not stay down if its node returns without it', async 
 
 it('a loopback target that the second node gets first waits for the first node, visibly', async () => {
   const discovered = { a: [], b: [local] }
-  const { world, wait, valueOf, clientsOf } = await hiveOf(discovered)
+  const { world, wait, valueOf, clientsOf, targetsOf } = await hiveOf(discovered)
   await wait(40)
   expect(await valueOf('count_over_time(up[5m])')).toBeUndefined()
-  expect(world.node('b').membership.localTargets).toEqual([
-    { job: 'j', instance: local, members: [1], isLacking: true },
+  expect(world.node('b').membership.unscrapedTargets).toMatchObject([
+    { job: 'j', instance: local, isRecordedDown: false },
   ])
+  const advice = /machine of a, which does not have this target.* label __promhive_node__: "b"/
+  expect(await targetsOf('b')).toMatchObject([{ health: 'down', lastError: expect.stringMatching(advice) }])
 
   discovered.a = [local]
   await wait(30)
@@ -234,4 +236,62 @@ it('a slow node does not stand in while a healthy one can', async () => {
   for (const target of apps) world.network.setPartitioned('a', target, true)
   await wait(70)
   expect([(await targetsOf('b')).length, (await targetsOf('c')).length]).toEqual([20, 0])
+})
+
+it('the label moves a target although only its new node has it, and the target stays there without it', async () => {
+  const { world, wait, labels, valueOf } = await hiveOf({ a: [local], b: [local] })
+  labels.b = { __promhive_node__: 'b' }
+  await wait(40)
+  expect(await valueOf('count(last_over_time(machine[15s]))')).toBe(1)
+  expect(await valueOf('last_over_time(machine{name="b"}[15s])')).toBe(1)
+
+  labels.b = {}
+  await wait(40)
+  expect(await valueOf('count(last_over_time(machine[15s]))')).toBe(1)
+  expect(await valueOf('last_over_time(machine{name="b"}[15s])')).toBe(1)
+  expect(world.nodes.flatMap(({ membership }) => membership.unscrapedTargets)).toEqual([])
+})
+
+it('two nodes that each name themselves do not keep rewriting the table', async () => {
+  const { world, wait, labels } = await hiveOf({ a: [local], b: [local] })
+  for (const node of ['a', 'b']) labels[node] = { __promhive_node__: node }
+  await wait(60)
+  const { revision } = world.node('a').membership.table
+  await wait(40)
+  expect(world.node('a').membership.table.revision).toBe(revision)
+})
+
+it('a target whose label names no node is down, until that node joins', async () => {
+  const discovered = { a: [], b: [] }
+  const { world, wait, labels, valueOf, clientsOf, targetsOf } = await hiveOf(discovered)
+  for (const node of ['a', 'b', 'c']) {
+    discovered[node] = [local]
+    labels[node] = { __promhive_node__: 'c' }
+  }
+  await wait(30)
+  expect([await valueOf('up'), clientsOf(local)]).toEqual([0, []])
+  expect((await targetsOf('a'))[0].lastError).toMatch(/names c, which is no node of this hive.* a member \(a, b\)/)
+  expect(world.node('b').membership.unscrapedTargets).toMatchObject([{ instance: local, isRecordedDown: true }])
+
+  world.startNode('c')
+  await wait(40)
+  expect([await valueOf('up'), clientsOf(local)]).toEqual([1, ['c']])
+})
+
+it.each(['a', 'b'])('an assignment on %s leaves another job at the same address on its machine', async (asked) => {
+  const discovered = { a: [], b: [] }
+  const { world, wait, labels, valueOf } = await hiveOf(discovered)
+  Object.assign(discovered, { a: [local], b: [local] })
+  Object.assign(labels, { a: { job: 'shop' }, b: { job: 'wiki' } })
+  await wait(20)
+  expect(await world.run(world.node(asked).membership.assign(2, [local]))).toMatchObject([
+    { outcome: 'assigned', node: 'b' },
+    { outcome: 'not-configured', node: 'a' },
+  ])
+
+  labels.a = { job: 'shop', team: 'new' }
+  await wait(40)
+  expect(await valueOf('machine{job="shop", team="new", name="a"}')).toBe(1)
+  expect(await valueOf('machine{job="wiki", name="b"}')).toBe(1)
+  expect(await valueOf('count(machine)')).toBe(2)
 })

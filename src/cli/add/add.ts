@@ -6,9 +6,9 @@
 // A new target is contacted first, so that a typing error is reported now and not by an alert.
 //
 // A target's name is its `instance` label. The nodes of a hive share the target files, so a loopback address can be
-// listed once for each node.
+// listed once for each node. The label `__promhive_node__` says for which.
+import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { shellWord } from '../../core/base/escapes.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import { describeDisks, identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
@@ -44,52 +44,58 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
     )
 
   const job = files.jobOf(kind)
-  // In a hive, an exporter on loopback is named after this node, unless --name is given. Null for all other targets
-  const nodeName = kind === 'machines' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
-  const flagsWithName = nodeName === null ? flags : { name: nodeName, ...flags }
-  const targets =
+  // In a hive, a target on loopback means this node's machine, on which it is checked. Null for all other targets
+  const nodeName = isLoopbackUrl(argument.url.href) ? files.nodeName : null
+  const checked =
     kind === 'sites'
       ? [await checkedSite(addressOf(argument), job, flags)]
-      : await checkedExporters(argument, flagsWithName, io)
+      : await checkedExporters(argument, nodeName === null ? flags : { name: nodeName, ...flags }, io)
+  const targets: readonly CheckedTarget[] =
+    nodeName === null
+      ? checked
+      : checked.map((one) => ({ ...one, labels: { ...one.labels, [nodeLabelName]: nodeName } }))
 
   const listed = files.list()
   for (const target of targets) {
     const { instance, __metrics_path__: path = '' } = target.labels
-    // Another node's exporter is no duplicate. It is recognized by its name, which is neither ours nor the bare address
-    const isOfOtherNode = (other: ListedTarget): boolean =>
-      nodeName !== null && files.isAdded(other) && ![instance, other.address].includes(other.instance)
+    // Another node's target is no duplicate. Up to release 0.9, only the name of an exporter said whose it is
+    const isOfOtherNode = (other: ListedTarget): boolean => {
+      if (nodeName === null) return false
+      if (other.node !== null) return other.node !== nodeName
+      return kind === 'machines' && files.isAdded(other) && ![instance, other.address].includes(other.instance)
+    }
     const existing = listed
       .filter((other) => !isOfOtherNode(other))
       .find(({ address, metricsPath }) => address === target.address && metricsPath === path)
     const namesake = listed.find((other) => other.instance === instance)
 
-    if (existing !== undefined) reportExisting(existing, instance, flags, io)
+    if (existing !== undefined) reportExisting(existing, target, flags, io)
     else if (namesake === undefined) io.print(`Added ${instance} (${target.detail}) in ${files.write(kind, target)}`)
     else
       throw new PromhiveError(
         'BAD_REQUEST',
-        `cannot add ${instance}: it is the name of ${namesake.address} in ${namesake.file}. If this is another target, give another --name`,
+        `cannot add ${instance}: it is the name of ${namesake.address}${namesake.node === null ? '' : ` on ${namesake.node}`} in ${namesake.file}. If this is another target, give another --name`,
       )
 
     for (const line of describeDisks(existing?.instance ?? instance, target.disks ?? null)) io.printError(line)
   }
 
-  if (kind !== 'sites') return
-  await warnOfExporter(argument.url, io)
-  // Unlike an exporter, a site keeps its URL as its name, and so does not name this node
-  if (isLoopbackUrl(argument.url.href) && files.nodeName !== null) {
-    const command = `promhive cluster assign ${shellWord(files.nodeName)} ${shellWord(targets[0]!.labels['instance']!)}`
-    io.printError(`In a hive, a new loopback address means the oldest member's machine. To choose this one: ${command}`)
-  }
+  if (kind === 'sites') await warnOfExporter(argument.url, io)
 }
 
 /** Says that the target is listed already, and which of the flags therefore have no effect. */
-function reportExisting(existing: ListedTarget, instance: string, flags: AddFlags, io: ToolIo): void {
+function reportExisting(existing: ListedTarget, { labels }: NewTarget, flags: AddFlags, io: ToolIo): void {
   io.print(`${existing.instance} is already in ${existing.file}`)
-  if (flags.name !== undefined && existing.instance !== instance)
+  if (flags.name !== undefined && existing.instance !== labels.instance)
     io.printError(`${existing.instance} keeps its name. To rename it, remove it first.`)
   if (flags.job !== undefined && existing.job !== flags.job)
     io.printError(`${existing.instance} keeps its job. To change it, remove it first.`)
+
+  const nodeName = labels[nodeLabelName]
+  if (nodeName !== undefined && existing.node === null && !existing.instance.startsWith(`${nodeName}:`))
+    io.printError(
+      `${existing.instance} may mean another machine of the hive. To choose this one, give it the label ${nodeLabelName}: ${JSON.stringify(nodeName)}`,
+    )
 }
 
 /**
@@ -185,12 +191,15 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
 
   const files = new TargetFiles(directory, io)
   const listed = files.list()
-  // In a hive, several nodes may have a target at a loopback address. Only remove one that is unnamed, or named after
-  // this node
-  const nodeName =
-    argument !== null && argument.kind !== 'site' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
-  const isOfThisNode = ({ address, instance }: ListedTarget): boolean =>
-    nodeName === null || instance === address || instance.startsWith(`${nodeName}:`)
+  // In a hive, several nodes may have a target at a loopback address. That address stands for this node's target, and
+  // otherwise for one that has no name of its own
+  const nodeName = argument !== null && isLoopbackUrl(argument.url.href) ? files.nodeName : null
+  const hasOwnTarget = listed.some((target) => isMatching(target) && target.node === nodeName)
+  const isOfThisNode = ({ address, instance, node }: ListedTarget): boolean => {
+    if (nodeName === null) return true
+    if (node !== null) return node === nodeName || (instance === address && !hasOwnTarget)
+    return argument?.kind === 'site' || instance === address || instance.startsWith(`${nodeName}:`)
+  }
 
   const matching = listed.filter(isMatching).filter(isOfThisNode)
   if (matching.length === 0)

@@ -18,6 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
@@ -45,6 +46,8 @@ export type ListedTarget = Readonly<{
   /** The name of the first job that reads it. */
   scrapeJob: string
   metricsPath: string
+  /** The value of its label `__promhive_node__`; null if it has none. */
+  node: string | null
   file: string
 }>
 
@@ -201,6 +204,7 @@ function targetsOf(groups: readonly TargetGroup[], file: string, scrapeJob: stri
         job: labelValue(labels, 'job'),
         scrapeJob,
         metricsPath: labelValue(labels, '__metrics_path__'),
+        node: labelValue(labels, nodeLabelName) || null,
         file,
       }
     }),

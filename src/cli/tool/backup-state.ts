@@ -1,6 +1,12 @@
 // Merges what the nodes store besides samples, for a backup. One node's state would not do: it may have missed changes,
 // or run no Alertmanager or Pushgateway.
-import { entryFiles, incidentsFile, originFile, pushedGroupsFile } from '../../../protocols/http/backup-responses.ts'
+import {
+  entryFiles,
+  incidentsFile,
+  originFile,
+  pushedGroupsFile,
+  targetOwnersFile,
+} from '../../../protocols/http/backup-responses.ts'
 import { silentLogger } from '../../core/base/logger.ts'
 import { DocumentFolder, type DocumentKind } from '../../config/saved/folder.ts'
 import { documentKinds } from '../../config/saved/kinds.ts'
@@ -21,6 +27,7 @@ export function mergeState(disk: Disk, parts: readonly string[], to: string): vo
   }
   for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
+  mergeFile(targetOwnersFile, ([first]) => first!)
   // All nodes have the same one
   const [origin] = existing(originFile)
   if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${to}/${originFile}`))

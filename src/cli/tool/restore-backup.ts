@@ -3,7 +3,8 @@
 // ones cannot reach the backup.
 import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { stateFolders } from '../../../protocols/http/backup-responses.ts'
+import { readTargetOwners } from '../../../actors/membership/target-owners.ts'
+import { stateFolders, targetOwnersFile } from '../../../protocols/http/backup-responses.ts'
 import { endAcknowledgements, makeRepeatsDue } from '../../alerting/alertmanager/restored-state.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
@@ -56,6 +57,17 @@ export async function restoreBackup(
     }
   })
   return blocks.length
+}
+
+/** Names the nodes for which a new hive on the restored directory keeps targets; null if the founder gets them all. */
+export function targetOwnersNotice(disk: Disk, directory: string): string | null {
+  const file = readTargetOwners(disk, `${directory}/${targetOwnersFile}`)
+  if (file === null || typeof file === 'string') return null
+
+  const owners = file.nodes.filter(({ hashes }) => hashes.length > 0)
+  if (owners.every((owner) => owner === file.nodes[0])) return null
+  const names = owners.map(({ name }) => name).join(', ')
+  return `In a new hive, targets on loopback keep their nodes (${names}), and are down until these have joined under the same names`
 }
 
 /**

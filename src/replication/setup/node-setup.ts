@@ -1,7 +1,7 @@
 // The facts about this node from which setup-warnings.ts finds settings that are risky in a hive, or differ between
 // nodes.
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { LocalTargetHome } from '../../../cluster/placement/local-target-homes.ts'
+import type { UnscrapedTarget } from '../../../cluster/placement/unscraped-targets.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { FeatureName } from '../../config/features.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
@@ -34,6 +34,6 @@ export type NodeSetup = Readonly<{
       configurationOf: (node: NodeId) => string | undefined
       /** The number of targets that no other member knows; undefined while this node takes no work. */
       soleTargetCount: number | undefined
-      localTargets: readonly LocalTargetHome[]
+      unscrapedTargets: readonly UnscrapedTarget[]
     }>
 }>

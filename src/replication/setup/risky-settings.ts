@@ -1,16 +1,20 @@
 // Settings that work on a single server, but in a hive only under a condition that the operator has to meet.
-import type { LocalTargetHome } from '../../../cluster/placement/local-target-homes.ts'
 import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
-import type { WorkItem } from '../../../cluster/placement/work-item.ts'
-import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { nodeLabelName, type WorkItem } from '../../../cluster/placement/work-item.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { quote } from '../../core/model/labels.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
-import { assignCommand, describeTargets } from '../status/local-target-texts.ts'
+import { describeTargets } from '../status/local-target-texts.ts'
 import type { NodeSetup } from './node-setup.ts'
 
 export type RiskySetting = Readonly<{
-  kind: 'otlp-deltas' | 'filesystem-bucket' | 'loopback-targets' | 'unscraped-targets' | 'loopback-destinations'
+  kind:
+    | 'otlp-deltas'
+    | 'filesystem-bucket'
+    | 'loopback-targets'
+    | 'unscraped-targets'
+    | 'colliding-targets'
+    | 'loopback-destinations'
   warning: string
 }>
 
@@ -30,23 +34,24 @@ export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
         'A FILESYSTEM bucket must be the same directory on all nodes. Mount a shared file system, or use object storage',
     }
 
+  yield* unscrapedTargets(membership)
+
   // The rest concerns loopback addresses. They are harmless if all nodes run on one machine, as with `npm run hive`
   if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
 
   const { targets, alertmanagers } = discovered()
-  // A local target, such as localhost:9100, is another program on each machine. It needs no warning if its label
-  // `instance` names a node, because it is then meant for that node's machine alone
-  const isNamed = (target: WorkItem): boolean => membership.table.nodes.some((node) => isNamedAfter(target, node))
+  // A local target, such as localhost:9100, is another program on each machine. It needs no warning if one of its
+  // labels names a node, because it is then meant for that node's machine alone
+  const isNamed = (target: WorkItem): boolean =>
+    target.nodeLabel !== undefined || membership.table.nodes.some((node) => isNamedAfter(target, node))
   const unnamed = targets.filter((target) => target.local !== undefined && !isNamed(target))
   const jobs = new Set(unnamed.map(({ job }) => `job ${quote(job)}`))
   // With the example configuration, each node scrapes only itself
   if (jobs.size > 0 && settings.example === undefined)
     yield {
       kind: 'loopback-targets',
-      warning: `A target at a loopback address is scraped from only one machine. To watch the others too, use host names in ${[...jobs].join(', ')}`,
+      warning: `A target at a loopback address is scraped from only one machine. To watch the others too, use host names or the label ${nodeLabelName} in ${[...jobs].join(', ')}`,
     }
-
-  yield* unscrapedTargets(membership)
 
   const destinations = {
     remote_write: config().remoteWrite,
@@ -63,15 +68,8 @@ export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
     }
 }
 
-/** Names the local targets whose machine was drained, or does not have them in its configuration. */
-function* unscrapedTargets({ localTargets, table }: NodeSetup['membership']): Iterable<RiskySetting> {
-  const whyUnscraped = ({ members: [home] }: LocalTargetHome): string =>
-    home === undefined ? 'a drained node' : `${nodeOf(table, home)!.name}, where they are not configured`
-  const lacking = localTargets.filter(({ isLacking }) => isLacking)
-
-  for (const [why, targets] of Map.groupBy(lacking, whyUnscraped))
-    yield {
-      kind: 'unscraped-targets',
-      warning: `Nobody scrapes ${describeTargets(targets)}: these addresses mean the machine of ${why}. To choose another machine: ${assignCommand(targets)}`,
-    }
+function* unscrapedTargets(membership: NodeSetup['membership']): Iterable<RiskySetting> {
+  const byExplanation = Map.groupBy(membership.unscrapedTargets, ({ reason, advice }) => `${reason}. ${advice}`)
+  for (const [explanation, targets] of byExplanation)
+    yield { kind: 'unscraped-targets', warning: `Nobody scrapes ${describeTargets(targets)}: ${explanation}` }
 }

@@ -2,6 +2,7 @@
 // metrics. Some are evident from this node's settings (risky-settings.ts). To find the others, each node publishes a
 // summary of its flags and targets (setup-differences.ts), with the receivers that it lacks (receiver-check.ts).
 import { publish, subscribe } from '../../../cluster/messaging.ts'
+import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { subjects, type SetupSummary } from '../../../protocols/bus/subjects.ts'
@@ -11,6 +12,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
 import { isLoopbackUrl, machineOf } from '../../core/model/net/url.ts'
 import { every, type Clock } from '../../core/ports/clock.ts'
+import { collisionWarning, ownLabelledTargets } from './colliding-targets.ts'
 import type { NodeSetup } from './node-setup.ts'
 import type { ReceiverCheck } from './receiver-check.ts'
 import { riskySettings, type RiskySetting } from './risky-settings.ts'
@@ -29,6 +31,8 @@ const checkEveryMs = 10_000
  * Nodes discover a change at different times, so a difference counts only after it has stayed the same for this long.
  */
 const graceMs = 60_000
+/** Keeps a summary well below the largest message of NATS. */
+const labelledTargetsMax = 10_000
 
 export class SetupWarnings {
   readonly #deps: SetupDependencies
@@ -102,7 +106,7 @@ export class SetupWarnings {
       },
       {
         name: 'promhive_cluster_risky_setting',
-        help: 'Is 1 for each kind of setting with which results can depend on the node: otlp-deltas, filesystem-bucket, loopback-targets, unscraped-targets or loopback-destinations.',
+        help: 'Is 1 for each kind of setting with which results can depend on the node: otlp-deltas, filesystem-bucket, loopback-targets, unscraped-targets, colliding-targets or loopback-destinations.',
         kind: 'gauge',
         samples: [...riskyKinds].map((kind) => ({ suffix: '', labels: ['kind', kind], value: 1 })),
       },
@@ -139,11 +143,13 @@ export class SetupWarnings {
     if (this.#hasSeveralMachines) void receivers.poll()
 
     const own = summaryOf(this.#deps)
+    const labelled = ownLabelledTargets(this.#deps)
     try {
       publish(bus, subjects.setup, {
         ...own,
         missingReceivers: receivers.missing,
         soleTargets: this.soleTargetsOf(own.node),
+        labelledTargets: labelled.slice(0, labelledTargetsMax).map(({ labelsHash }) => labelsHash!),
       })
     } catch (thrown) {
       logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
@@ -154,7 +160,7 @@ export class SetupWarnings {
     this.#differingSinceMs = new Map(differences.map(({ key }) => [key, this.#differingSinceMs.get(key) ?? nowMs]))
     this.#lasting = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
 
-    this.#risky = [...riskySettings(this.#deps)]
+    this.#risky = [...riskySettings(this.#deps), ...this.#collisions(labelled)]
     const list = this.#risky.map(({ warning }) => warning)
     for (const [warning, same] of Map.groupBy(this.#lasting, (one) => one.warning))
       list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
@@ -163,6 +169,15 @@ export class SetupWarnings {
 
     for (const warning of list) if (!this.#warnings.includes(warning)) logger.warn({}, warning)
     this.#warnings = list
+  }
+
+  #collisions(labelled: readonly WorkItem[]): RiskySetting[] {
+    const { membership } = this.#deps
+    return otherNodes(membership.table, membership.number).flatMap(({ number, name }) => {
+      const hashes = membership.isAlive(number) ? this.#summaries.get(number)?.labelledTargets : undefined
+      const warning = collisionWarning(labelled, name, hashes ?? [])
+      return warning === null ? [] : [{ kind: 'colliding-targets', warning }]
+    })
   }
 
   /** The flags and jobs whose checksums differ on other live nodes. */

@@ -78,7 +78,7 @@ export function clusterStatus(
 
 function localTargetStatus(homes: readonly LocalTargetHome[], node: number): Pick<ClusterNodeStatus, 'localTargets'> {
   const own = homes.filter(({ members }) => members.includes(node))
-  return own.length === 0 ? {} : { localTargets: own.map(({ job, instance }) => ({ job, instance })) }
+  return own.length === 0 ? {} : { localTargets: own.map(({ members: _, ...target }) => target) }
 }
 
 function diskStatus(membership: NodeMembership, node: number, space: DiskSpace): Pick<ClusterNodeStatus, 'disk'> {

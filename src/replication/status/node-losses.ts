@@ -1,8 +1,10 @@
 // Finds what a hive would lack without some of its nodes. The status (machine-loss.ts), `ok-to-stop` and `drain` all
 // ask `lossesWithout`, so they cannot contradict each other. It needs only the hive's status, so tools can call it too.
 import { isNamedAfter, replaces } from '../../../cluster/placement/local-targets.ts'
+import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import type { ClusterNodeStatus, ClusterStatus, LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { shellWord } from '../../core/base/escapes.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import { assignCommand, describeTargets } from './local-target-texts.ts'
 
@@ -175,23 +177,31 @@ function* localTargetLosses(departure: Departure, hive: HiveFacts): Iterable<Los
 
   const { assignable, named } = targetsWithoutMachine(departure, hive)
   if (assignable.length > 0) yield loss(assignable, `To choose another machine, run \`${assignCommand(assignable)}\``)
-  if (named.length > 0) yield loss(named, 'To choose another machine, name its node in the label instance')
+  if (named.length > 0)
+    yield loss(
+      named,
+      `To choose another machine, name its node in the label ${nodeLabelName}. To remove an added target, run \`promhive remove ${shellWord(named[0]!.instance)}\``,
+    )
 }
 
-/** The targets on loopback on whose machines no node would be left. The `named` have a node's name in `instance`. */
+/** The targets on loopback on whose machines no node would be left. The `named` name their node in a label. */
 export function targetsWithoutMachine(
   { nodes, kind }: Departure,
   hive: HiveFacts,
 ): Record<'assignable' | 'named', LocalTargetStatus[]> {
   const others = currentNodes(hive).filter((node) => !nodes.includes(node))
-  const keyOf = ({ job, instance }: LocalTargetStatus): string => JSON.stringify([job, instance])
+  const keyOf = ({ job, instance, nodeLabel }: LocalTargetStatus): string => JSON.stringify([job, instance, nodeLabel])
   const kept = new Set(others.flatMap(({ localTargets = [] }) => localTargets.map(keyOf)))
   const lostWith = ({ localTargets = [] }: ClusterNodeStatus) => localTargets.filter((one) => !kept.has(keyOf(one)))
 
-  const isNamed = (target: LocalTargetStatus): boolean => hive.nodes.some((node) => isNamedAfter(target, node))
-  const unreplaced = nodes.filter((old) => kind === 'stop' || !others.some((node) => replaces(node, old)))
-  return {
-    assignable: unreplaced.flatMap(lostWith).filter((target) => !isNamed(target)),
-    named: nodes.flatMap(lostWith).filter(isNamed),
-  }
+  const isNamedByInstance = (target: LocalTargetStatus): boolean =>
+    target.nodeLabel === undefined && hive.nodes.some((node) => isNamedAfter(target, node))
+  // A replacement takes over all targets except those with the old node's name in `instance`
+  const lost = nodes.flatMap((old) => {
+    const isReplaced = kind === 'drain' && others.some((node) => replaces(node, old))
+    return lostWith(old).filter((target) => !isReplaced || isNamedByInstance(target))
+  })
+
+  const isNamed = (target: LocalTargetStatus): boolean => target.nodeLabel !== undefined || isNamedByInstance(target)
+  return { assignable: lost.filter((target) => !isNamed(target)), named: lost.filter(isNamed) }
 }

@@ -27,6 +27,7 @@ import { awaitDeletions } from '../../storage/shards/main/pending-deletions.ts'
 import { backupGaps } from '../../replication/maintenance/backup-gaps.ts'
 import { StorageVerification } from '../../replication/repair/verification.ts'
 import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
+import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import { denseNotice, hasDenseBlocks, markDense } from '../../storage/data-directory/dense-mark.ts'
 import type { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
@@ -66,6 +67,8 @@ export type AdminDependencies = Readonly<{
   alertmanagerDirectory: string
   /** Returns the groups of the embedded Pushgateway for a backup, if there are any to add. */
   pushedGroups?: (() => Promise<Uint8Array | undefined>) | undefined
+  /** The table of the hive, from which a backup takes the machines of local targets. */
+  hiveTable?: (() => ClusterTable) | undefined
   /** Whether this node has left its hive. Its state may be outdated then, so a backup has only that of the members. */
   isDrained?: (() => boolean) | undefined
   /** In a hive: resolves when this node's replicas have applied all acknowledged records. */

@@ -1,8 +1,17 @@
 // Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents,
-// pushed groups and saved documents. The files get the paths that they have in a data directory by default.
+// pushed groups, saved documents, and the machines of local targets. The files get the paths that they have in a data
+// directory by default.
 import { filesBelow } from '../../core/ports/files-below.ts'
+import { writeTargetOwners } from '../../../actors/membership/target-owners.ts'
+import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { entryFiles, incidentsFile, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
+import {
+  entryFiles,
+  incidentsFile,
+  pushedGroupsFile,
+  stateFolders,
+  targetOwnersFile,
+} from '../../../protocols/http/backup-responses.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { checkRoom } from '../../core/ports/disk-reserve.ts'
 import { directoryOf, type Disk } from '../../core/ports/disk.ts'
@@ -15,6 +24,8 @@ export type StateSources = Readonly<{
   alertmanagerDirectory: string
   /** The groups of the embedded Pushgateway, in the format of its persistence file. */
   pushedGroups?: Uint8Array | undefined
+  /** Missing on a single server. */
+  hiveTable?: (() => ClusterTable) | undefined
 }>
 
 /**
@@ -22,7 +33,7 @@ export type StateSources = Readonly<{
  * @param folders files in other folders are left out.
  */
 export function copyState(sources: StateSources, to: string, folders = stateFolders): void {
-  const { disk, dataDirectory, alertmanagerDirectory, pushedGroups } = sources
+  const { disk, dataDirectory, alertmanagerDirectory, pushedGroups, hiveTable } = sources
   // The copies have the secrets of receivers, and only this process reads them
   disk.makeDirectory(`${to}/saved`)
   disk.makePrivate?.(`${to}/saved`)
@@ -44,6 +55,8 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
     write(file, bytes.subarray(0, end))
   }
   if (pushedGroups !== undefined) write(pushedGroupsFile, pushedGroups)
+  if (hiveTable !== undefined && folders.includes(directoryOf(targetOwnersFile)))
+    writeTargetOwners(disk, `${to}/${targetOwnersFile}`, hiveTable())
   for (const path of Object.values(documentKinds).flatMap(({ directory }) =>
     filesBelow(disk, `${dataDirectory}/${directory}`),
   ))

@@ -106,6 +106,7 @@ it.each([
 })
 
 const ownMetrics = { localTargets: [{ job: 'prometheus', instance: 'localhost:9090' }] }
+const added = { localTargets: [{ job: 'machines', instance: 'orders-db:9187', nodeLabel: 'a' }] }
 
 it('names the targets on loopback of a node, and the command that gives them another machine', () => {
   const loss = 'Without a, localhost:9090 of job "prometheus" would have no machine, and would be down'
@@ -126,6 +127,14 @@ it.each([
     name: 'it names its node',
     a: { localTargets: [{ job: 'db', instance: 'a:9187' }] },
     warnings: 1,
+    isRefused: true,
+  },
+  { name: 'it was added with a name', a: added, warnings: 1, isRefused: true },
+  { name: 'it was added, and a replacement has joined', a: added, b: { name: 'a-2' }, warnings: 0, isRefused: false },
+  {
+    name: 'its node watches itself with it',
+    a: { localTargets: [{ job: 'node', instance: 'a:9100' }] },
+    warnings: 1,
     isRefused: false,
   },
   { name: 'its machine has another node', a: ownMetrics, b: ownMetrics, warnings: 0, isRefused: false },
@@ -136,7 +145,7 @@ it.each([
     { ...healthy, number: 1, name: 'a', ...a },
     { ...healthy, number: 2, name: 'b', ...b },
   ]
-  const status = { nodes, shards: [] }
+  const status = { node: 'a', nodes, shards: [] }
   expect([drainWarnings(status, ['a']).length, needsAssignment(status, ['a'])]).toEqual([warnings, isRefused])
 })
 

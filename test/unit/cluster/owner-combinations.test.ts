@@ -1,6 +1,7 @@
 // `ownerOf` over all combinations of facts. Node 1 has the slot, and is the machine of the local target.
 import { expect, it } from 'vitest'
-import { localInstancesMax, withAssigned, withScraped } from '../../../cluster/placement/local-targets.ts'
+import { planAssignment } from '../../../cluster/placement/local-assignment.ts'
+import { localInstancesMax, withScraped } from '../../../cluster/placement/local-records.ts'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { ownerOf } from '../../../cluster/placement/work-owner.ts'
 
@@ -171,7 +172,9 @@ it('the owners of release 0.8 stay, even if they share an instance, until that i
   const records = withScraped(withScraped([], 1, [common], { recordsLabels }), 2, [own], { recordsLabels })
   expect([common, own].map((item) => ownerIn(records, item))).toEqual([1, 2])
 
-  const assigned = withAssigned(records, 3, ['i'], [own, common])
+  const hive = { nodes: [{}, {}, {}].map(nodeWith), localInstances: records }
+  const everywhere = new Map([1, 2, 3].map((node) => [node, [own, common]]))
+  const assigned = planAssignment(hive, 3, ['i'], everywhere).localInstances
   expect([common, own].map((item) => ownerIn(assigned, item))).toEqual([3, 3])
 })
 
@@ -184,4 +187,22 @@ it('a node never replaces the record of another, and drops its former ones only 
   expect(full).toHaveLength(localInstancesMax)
   expect(withScraped(full, 2, many, byInstance)).toBeNull()
   expect(withScraped(full, 2, many.slice(-1), byInstance).map(({ node }) => node)).toEqual([1, 2])
+})
+
+const labelled = (node, host = 'localhost', instance = 'n0:80') =>
+  itemAt(host, { labels: ['instance', instance], allLabels: ['__promhive_node__', node] })
+
+it.each([
+  { name: 'over `instance`', item: labelled('n1'), owner: 2 },
+  { name: 'over a record', item: labelled('n1', 'localhost', ''), owner: 2 },
+  { name: 'for a target on another host', item: labelled('n1', 'app'), owner: 2 },
+  { name: 'on a single machine', item: labelled('n1'), rules: { pinsLocalTargets: false }, owner: 2 },
+  { name: 'without the port of the name', item: labelled('x'), states: [{}, { name: 'x:9090' }], owner: 2 },
+  { name: 'by a former name', item: labelled('x'), states: [{}, { formerNames: ['x'] }], owner: 2 },
+  { name: 'by a name before a former one', item: labelled('n1'), states: [{ formerNames: ['n1'] }, {}], owner: 2 },
+  { name: 'for a replacement', item: labelled('n1'), states: [{}, { absence: 'left' }, { name: 'n1-3' }], owner: 3 },
+  { name: 'only once all nodes know it', item: labelled('n1'), rules: { followsNodeLabels: false }, owner: 1 },
+])('the label __promhive_node__ decides $name', ({ item, states = [{}, {}], rules, owner }) => {
+  const hive = { slots: [1], nodes: states.map(nodeWith), localInstances, pinsLocalTargets: true }
+  expect(ownerOf({ ...hive, followsNodeLabels: true, ...rules }, item)).toEqual({ node: owner, reason: 'own-machine' })
 })

@@ -23,7 +23,8 @@ function newHive() {
     configuration = 'same',
     host = 'n',
     missing = [],
-    localTargets = [],
+    unscrapedTargets = [],
+    labels = [],
   }) {
     const number = nodes.length
     nodes.push({
@@ -44,13 +45,13 @@ function newHive() {
       config: () => config,
       receivers: { missing, poll: async () => {} },
       discovered: () => ({
-        targets: urls.map((url) => targetItem('j', { url, labels: [], key: url })),
+        targets: urls.map((url) => targetItem('j', { url, labels: [], allLabels: labels, key: url })),
         alertmanagers,
       }),
       membership: {
         number,
         table: { nodes },
-        localTargets,
+        unscrapedTargets,
         isAlive: () => true,
         configurationOf: (node) => nodes[node].configuration,
       },
@@ -67,16 +68,15 @@ it.each([
   [{ flags: ['--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'] }, /OTLP deltas/],
   [{ flags: ['--web.enable-otlp-receiver', '--enable-feature=otlp-native-delta-ingestion'] }, null],
   [{ urls: ['http://127.0.0.1:9100/metrics'] }, /in job "j"$/],
+  [{ urls: ['http://127.0.0.1:9100/metrics'], labels: ['__promhive_node__', 'n0'] }, null],
   [{ urls: ['http://[::1]:9100/metrics', 'http://LOCALHOST/metrics'] }, /in job "j"$/],
   [{ urls: ['http://localhost.example:9100/metrics', 'http://127.0.0.1.example/metrics'] }, null],
   [{ urls: ['http://127.0.0.1:9115/probe?module=a&target=b'] }, null],
   [{ urls: ['http://127.0.0.1:9115/probe?module=a&target=localhost'] }, /in job "j"$/],
   [
-    { localTargets: [{ job: 'j', instance: 'localhost:1', members: [0], isLacking: true }] },
-    /^Nobody scrapes localhost:1 of job "j".* of n0, where they are not configured.* assign NODE localhost:1$/,
+    { unscrapedTargets: [{ job: 'j', instance: 'localhost:1', reason: 'why', advice: 'Do this' }] },
+    /^Nobody scrapes localhost:1 of job "j": why. Do this$/,
   ],
-  [{ localTargets: [{ job: 'j', instance: 'localhost:1', members: [], isLacking: true }] }, /of a drained node/],
-  [{ localTargets: [{ job: 'j', instance: 'localhost:1', members: [0], isLacking: false }] }, null],
   [
     { yaml: 'remote_write: [{url: "http://u:p@localhost/w"}]\nremote_read: [{url: "http://store/r"}]' },
     /in remote_write$/,
@@ -138,4 +138,16 @@ it('warns while nodes have had different flags or targets for a minute', async (
   urls.push('http://a/')
   await clock.advance(20_000)
   expect(warnings.list).toEqual([ofFlag])
+})
+
+it.each([
+  { second: 'n1', expected: [expect.stringMatching(/^This node and n1 write the same series .* its own instance$/)] },
+  { second: 'n0', expected: [] },
+])('warns if equal labels are given to two machines: n0 and $second', async ({ second, expected }) => {
+  const { clock, start } = newHive()
+  const setupFor = (node) => ({ urls: ['http://localhost:9100/metrics'], labels: ['__promhive_node__', node] })
+  const { warnings } = start(setupFor('n0'))
+  start(setupFor(second))
+  await clock.advance(30_000)
+  expect(warnings.list).toEqual(expected)
 })

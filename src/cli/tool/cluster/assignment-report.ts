@@ -1,15 +1,36 @@
 // What `promhive cluster assign` prints. The hive accepts any instance, so this is where a typing error shows.
-import type { ClusterStatus } from '../../../../protocols/http/cluster-responses.ts'
+import { nodeLabelName } from '../../../../cluster/placement/work-item.ts'
+import type { AssignedTarget, AssignmentStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { findNode } from '../../../../protocols/http/node-states.ts'
 import { describeTargets } from '../../../replication/status/local-target-texts.ts'
 
 /** @param status the response to the order. */
-export function assignmentReport(status: ClusterStatus, nameOrNumber: string, instances: readonly string[]): string[] {
+export function assignmentReport(
+  status: AssignmentStatus,
+  nameOrNumber: string,
+  instances: readonly string[],
+): string[] {
   const { name, localTargets = [] } = findNode(status.nodes, nameOrNumber)!
-  return instances.map((instance) => {
-    const targets = localTargets.filter((target) => target.instance === instance)
-    return targets.length > 0
-      ? `${describeTargets(targets)} now means the machine of ${name}`
-      : `${status.node} knows no target on loopback with the instance ${instance}. If one is added, it means the machine of ${name}`
+  // Release 0.9 assigns all targets with these instances
+  const all = status.assigned ?? localTargets.map((target) => ({ ...target, outcome: 'assigned', node: name }) as const)
+
+  return instances.flatMap((instance) => {
+    const targets = all.filter((target) => target.instance === instance)
+    if (targets.length === 0)
+      return `${status.node} knows no target on loopback with the instance ${instance}. If one is added, it means the machine of ${name}`
+
+    const byOutcome = Map.groupBy(targets, (target) => describeOutcome(target, name))
+    return Array.from(byOutcome, ([outcome, same]) => `${describeTargets(same)} ${outcome}`)
   })
+}
+
+function describeOutcome({ outcome, node }: AssignedTarget, destination: string): string {
+  switch (outcome) {
+    case 'assigned':
+      return `now means the machine of ${node}`
+    case 'not-configured':
+      return `stays on the machine of ${node}, because ${destination} does not have it. To move it too, configure it there, and repeat this command`
+    case 'labelled':
+      return `keeps its machine, because its label ${nodeLabelName} names ${node}. To move it, change that label`
+  }
 }

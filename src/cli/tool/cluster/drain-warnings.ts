@@ -1,7 +1,13 @@
 // What `promhive cluster drain` says before it gives its order. It asks no question, because scripts drain nodes too.
 // It refuses only what would page for healthy targets, and what one more command prevents.
-import type { ClusterNodeStatus, ClusterStatus } from '../../../../protocols/http/cluster-responses.ts'
+import { isNamedAfter } from '../../../../cluster/placement/local-targets.ts'
+import type {
+  ClusterNodeStatus,
+  ClusterStatus,
+  LocalTargetStatus,
+} from '../../../../protocols/http/cluster-responses.ts'
 import { currentNodes, findNode } from '../../../../protocols/http/node-states.ts'
+import { jobsOfEveryNode } from '../../../config/own-machine.ts'
 import { describeLoss, lossesWithout, targetsWithoutMachine } from '../../../replication/status/node-losses.ts'
 
 /** Describes what the hive will lack without these nodes. */
@@ -12,12 +18,19 @@ export function drainWarnings(status: ClusterStatus, names: readonly string[]): 
     : lossesWithout({ nodes, kind: 'drain' }, status).map((loss) => describeLoss(loss, nodes))
 }
 
-/** Whether these nodes scrape targets on loopback that `promhive cluster assign` should first give to another. */
+/** Whether these nodes scrape targets on loopback that should first get another machine, or be removed. */
 export function needsAssignment(status: ClusterStatus, names: readonly string[]): boolean {
   const nodes = drainedNodes(status, names)
   // The targets of a dead node are down already, and a drain that has begun may be repeated
   const makesNothingWorse = nodes.every(({ alive, state }) => !alive || state !== 'member')
-  return !makesNothingWorse && targetsWithoutMachine({ nodes, kind: 'drain' }, status).assignable.length > 0
+  if (makesNothingWorse) return false
+
+  const { assignable, named } = targetsWithoutMachine({ nodes, kind: 'drain' }, status)
+  // The targets with which a node watches itself end with it. That node lists them until it has found that no other
+  // node has them, which takes up to a minute after a start or a join.
+  const endsWithNode = (target: LocalTargetStatus): boolean =>
+    jobsOfEveryNode.includes(target.job) && isNamedAfter(target, { name: status.node })
+  return assignable.length > 0 || !named.every(endsWithNode)
 }
 
 /** Empty for an unknown name and for the last member, which the hive refuses with a message of its own. */

@@ -5,7 +5,6 @@
 // directory, for `promhive join` and `promhive cluster pull`.
 import { hash } from 'node:crypto'
 import { dirname, resolve } from 'node:path'
-import type { NodeOptions } from '../../../../cluster/generations/addresses.ts'
 import type { PeerClient, PeerListener, SharedFiles } from '../../../../cluster/generations/ports.ts'
 import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -22,7 +21,6 @@ import { readConfiguration } from './service-files.ts'
 
 type Dependencies = Readonly<{
   settings: Settings
-  node: NodeOptions
   client: PeerClient
   port: PeerListener
   disk: Disk
@@ -47,6 +45,8 @@ export function routeDigests(content: Uint8Array, expandsEnv: boolean): RouteDig
 export class ConfigSharing implements SharedFiles {
   /** The main file of the configuration, and those with its jobs and rules. */
   loadedFiles: readonly string[] = []
+  /** This node's name in the table, which may differ from the one in its flags. Null until it has joined. */
+  memberName: string | null = null
   readonly #deps: Dependencies
   readonly #targets: SharedTargets
   #routes: RouteDigests = { routesDigest: '' }
@@ -74,7 +74,7 @@ export class ConfigSharing implements SharedFiles {
 
   /** Reads this node's files again, and fetches the targets of the nodes whose greetings show a difference. */
   async poll(others: readonly Contact[], greetingOf: (node: NodeId) => Greeting | undefined): Promise<void> {
-    const { settings, node, client, disk, logger } = this.#deps
+    const { settings, client, disk, logger } = this.#deps
     const routesFile = settings.flags['alertmanager.config.file']
     if (routesFile !== '') {
       const content = ifUsable(() => disk.read(routesFile)) ?? new Uint8Array()
@@ -86,7 +86,8 @@ export class ConfigSharing implements SharedFiles {
 
     // Marks the target directories as shared. That fails if they are read-only, which does no harm while all nodes have
     // the same files
-    ifUsable(() => this.#targets.mark(node.name))
+    const { memberName } = this
+    if (memberName !== null) ifUsable(() => this.#targets.mark(memberName))
 
     for (const contact of others) {
       const digest = greetingOf(contact.node)?.targetsDigest ?? ''

@@ -97,7 +97,7 @@ export class ManagedNode {
 
     const client = new MemberClient(secret)
     const port = new PeerPort(node.listen, client.credentials)
-    const sharing = new ConfigSharing({ settings, node, client, port, disk, logger })
+    const sharing = new ConfigSharing({ settings, client, port, disk, logger })
     const server = new NatsSupervisor({
       ...ports,
       secret,
@@ -181,6 +181,7 @@ export class ManagedNode {
     sharing.loadedFiles = [...loaded.checksums.keys()]
 
     const name = nodeOf(table, number)?.name ?? this.name
+    sharing.memberName = name
     const adapted = withOwnMachine(loaded, name)
     return settings.flags['cluster.self-monitoring'] ? withSelfMonitoring(adapted, name, settings) : adapted
   }

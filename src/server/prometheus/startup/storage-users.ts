@@ -114,6 +114,7 @@ export function createAdmin(context: StorageContext, history: ServerHistory | nu
     dataDirectory: settings.dataDirectory,
     alertmanagerDirectory: settings.flags['alertmanager.storage.path'],
     pushedGroups: context.pushedGroups,
+    hiveTable: member === null ? undefined : () => member.hive.membership.table,
     isDrained: () => member !== null && hasLeft(nodeOf(member.hive.membership.table, member.hive.membership.number)),
     catchUp: member?.storage.catchUp.bind(member.storage),
     orderOthers: member?.storage.order.bind(member.storage) ?? null,

@@ -1,5 +1,11 @@
 // /api/v1/cluster: the state of the hive as this node knows it, and commands. Only members of a hive have these routes.
-import type { ClusterStatus, ReplicaStatus, StopCheck } from '../../../../protocols/http/cluster-responses.ts'
+import type {
+  AssignedTarget,
+  AssignmentStatus,
+  ClusterStatus,
+  ReplicaStatus,
+  StopCheck,
+} from '../../../../protocols/http/cluster-responses.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { success } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
@@ -27,7 +33,7 @@ export interface ClusterBackend {
   /** Uses a node again that is drained or being drained. */
   restore(node: string): Promise<void>
   /** Gives the targets on loopback with these `instance` labels to the machine of a node. */
-  assign(node: string, instances: readonly string[]): Promise<void>
+  assign(node: string, instances: readonly string[]): Promise<readonly AssignedTarget[]>
   /** Distributes the work as evenly as possible over the nodes. */
   rebalance(): Promise<void>
   /** Splits the shards until there are this many. Throws BAD_REQUEST if that is impossible. */
@@ -38,7 +44,7 @@ export interface ClusterBackend {
 const nodesIn = (form: Form): readonly string[] => (form.all('node').length > 0 ? form.all('node') : [''])
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
-  const commandRoute = (path: string, execute: (form: Form) => Promise<void>): Route => ({
+  const orderRoute = (path: string, respond: (form: Form) => Promise<ClusterStatus>): Route => ({
     methods: ['POST', 'PUT'],
     path: `/api/v1/cluster/${path}`,
     right: 'admin',
@@ -50,10 +56,14 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
           'UNAVAILABLE',
           'orders to the hive are part of the admin API: start this node with --web.enable-admin-api',
         )
-      await execute(form)
-      return success(cluster.status())
+      return success(await respond(form))
     },
   })
+  const commandRoute = (path: string, execute: (form: Form) => Promise<void>): Route =>
+    orderRoute(path, async (form) => {
+      await execute(form)
+      return cluster.status()
+    })
   return [
     {
       methods: ['GET'],
@@ -80,7 +90,10 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       await cluster.drainDead(nodesIn(form))
     }),
     commandRoute('restore', (form) => cluster.restore(form.first('node'))),
-    commandRoute('assign', (form) => cluster.assign(form.first('node'), form.all('instance'))),
+    orderRoute('assign', async (form): Promise<AssignmentStatus> => {
+      const assigned = await cluster.assign(form.first('node'), form.all('instance'))
+      return { ...cluster.status(), assigned }
+    }),
     commandRoute('rebalance', () => cluster.rebalance()),
     commandRoute('reshard', (form) => cluster.reshard(Number(form.first('shards')))),
   ]

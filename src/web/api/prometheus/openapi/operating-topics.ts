@@ -135,12 +135,13 @@ export const hive: ApiTopic = {
       right: 'admin',
       needs: adminApi,
       summary: 'Assign targets on loopback',
-      description: 'From now on, only the machine of this node scrapes them. Returns the state of the hive.',
+      description:
+        'From now on, only the machine of this node scrapes them. Returns the state of the hive, and what has become of each target.',
       parameters: [
         required('node', 'Name or number of the node.'),
         required('instance', 'The label `instance` of the targets.', listOf(text)),
       ],
-      response: data(typeNamed('ClusterStatus')),
+      response: data(typeNamed('AssignmentStatus')),
     },
     {
       methods: ['POST', 'PUT'],

@@ -1,0 +1,58 @@
+// Copies the label `__promhive_node__` of local targets into the table's records. A node that does not see the label
+// then agrees on the target's machine all the same: it may run a release up to 0.9, or not have loaded the label yet.
+// For the same reason, a target keeps its machine when the label is removed.
+import { localInstancesMax, withRecords } from '../../cluster/placement/local-records.ts'
+import { nodeNamed, type Machines } from '../../cluster/placement/local-targets.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
+import type { ClusterTable, LocalInstance } from '../../protocols/bus/cluster-table.ts'
+import type { LocalTable } from './local-table.ts'
+import { heartbeatEveryMs } from './timers.ts'
+
+const keyOf = ({ hash, node }: LocalInstance): string => `${hash} ${node}`
+
+export class LabelRecords {
+  readonly #localTable: Pick<LocalTable, 'change'>
+  /**
+   * The labels that the table has had already. Each label replaces another record only once, so that two nodes with
+   * different labels do not overwrite each other's records for ever.
+   */
+  #written: ReadonlySet<string> = new Set()
+  #isWriting = false
+
+  constructor(localTable: Pick<LocalTable, 'change'>) {
+    this.#localTable = localTable
+  }
+
+  /** If the write fails, the next call tries again. */
+  async poll(table: ClusterTable, { nodes }: Machines, targets: readonly WorkItem[]): Promise<void> {
+    if (this.#isWriting) return
+
+    const wanted = targets.flatMap(({ local, nodeLabel, labelsHash }) => {
+      const named = local === undefined || nodeLabel === undefined ? undefined : nodeNamed(nodes, nodeLabel)
+      return named === undefined ? [] : [{ hash: labelsHash!, node: named.number }]
+    })
+
+    this.#isWriting = true
+    try {
+      const step = (newest: ClusterTable): Partial<ClusterTable> | null => this.#withWanted(newest, wanted)
+      if (step(table) !== null) await this.#localTable.change(step, heartbeatEveryMs)
+      this.#written = new Set(wanted.map(keyOf))
+    } catch {
+      // NATS is unavailable, or this process is fenced
+    } finally {
+      this.#isWriting = false
+    }
+  }
+
+  #withWanted({ localInstances = [] }: ClusterTable, wanted: readonly LocalInstance[]): Partial<ClusterTable> | null {
+    const recorded = new Map(localInstances.map(({ hash, node }) => [hash, node]))
+    const room = Math.max(0, localInstancesMax - localInstances.length)
+
+    const added = wanted.filter(({ hash }) => !recorded.has(hash)).slice(0, room)
+    const replacing = wanted.filter(
+      (one) => recorded.has(one.hash) && recorded.get(one.hash) !== one.node && !this.#written.has(keyOf(one)),
+    )
+    const changes = [...added, ...replacing]
+    return changes.length === 0 ? null : { localInstances: withRecords(localInstances, changes) }
+  }
+}

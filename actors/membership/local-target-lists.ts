@@ -1,0 +1,70 @@
+// Before an assignment, asks each member which targets it has with the given values of `instance`. A job may be in the
+// configuration of only one node.
+import { sendRequest, serve } from '../../cluster/messaging.ts'
+import { isMember } from '../../cluster/placement/local-targets.ts'
+import { lacks, type NodeFacts } from '../../cluster/placement/node-facts.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
+import type { Bus } from '../../cluster/ports.ts'
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { nodeSupports } from '../../protocols/bus/older-members.ts'
+import { subjects, type ListedLocalTarget } from '../../protocols/bus/subjects.ts'
+import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import { viewDeadlineMs } from './timers.ts'
+
+export class LocalTargetLists {
+  readonly #own: NodeId
+  readonly #bus: Bus
+  readonly #ownTargets: () => readonly WorkItem[]
+  /** Stops responding to the requests of other nodes. */
+  readonly stop: () => void
+
+  constructor(own: NodeId, bus: Bus, targets: () => readonly WorkItem[]) {
+    this.#own = own
+    this.#bus = bus
+    this.#ownTargets = targets
+    this.stop = serve(bus, subjects.localTargets(own), (instances) => listOf(targets(), instances))
+  }
+
+  /** Throws UNAVAILABLE if a working member does not respond. */
+  async ofMembers(
+    table: ClusterTable,
+    nodes: readonly NodeFacts[],
+    instances: readonly string[],
+  ): Promise<Map<NodeId, readonly ListedLocalTarget[]>> {
+    const entries = nodes
+      .filter(isMember)
+      .map(async (node) => [node.number, await this.#of(table, node, instances)] as const)
+    return new Map(await Promise.all(entries))
+  }
+
+  async #of(table: ClusterTable, node: NodeFacts, instances: readonly string[]): Promise<readonly ListedLocalTarget[]> {
+    const { number, name, absence } = node
+    const canRespond = number !== this.#own && absence === undefined && nodeSupports(table, number, 'localTargetLists')
+    // Any other node is taken to have this node's targets, except those that it is known to lack
+    if (!canRespond)
+      return listOf(
+        this.#ownTargets().filter((target) => !lacks(node, target)),
+        instances,
+      )
+
+    try {
+      return await sendRequest(this.#bus, subjects.localTargets(number), instances, viewDeadlineMs)
+    } catch (thrown) {
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot list the targets of ${name}: ${messageOf(thrown)}. Try again`,
+        { node: number },
+        thrown,
+      )
+    }
+  }
+}
+
+function listOf(targets: readonly WorkItem[], instances: readonly string[]): ListedLocalTarget[] {
+  return targets.flatMap(({ job, instance = '', labelsHash, nodeLabel }) =>
+    labelsHash !== undefined && instances.includes(instance)
+      ? [{ job, instance, labelsHash, ...(nodeLabel !== undefined && { nodeLabel }) }]
+      : [],
+  )
+}

@@ -1,0 +1,92 @@
+// Carries the machines of local targets through a backup. The nodes of a restored hive get new numbers, so the backup
+// has their names. The founder copies these into the table, and each node takes its records from there when it joins.
+// Until then, nobody scrapes its targets.
+//
+//   ‹backup or restored data›/target-owners/nodes.json   {nodes, check}; the oldest member comes first
+import { withRecords } from '../../cluster/placement/local-records.ts'
+import { isOnMachineOf } from '../../cluster/placement/local-targets.ts'
+import {
+  namedOwnerShape,
+  type ClusterNode,
+  type ClusterTable,
+  type NamedOwner,
+} from '../../protocols/bus/cluster-table.ts'
+import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
+import { list, object } from '../../src/core/base/shape.ts'
+import { machineOf } from '../../src/core/model/net/url.ts'
+import { directoryOf, type Disk } from '../../src/core/ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../src/core/ports/state-file.ts'
+import { withFormerNames } from './former-names.ts'
+
+type OwnersFile = Readonly<{ nodes: readonly NamedOwner[] }>
+
+const format: StateFormat<OwnersFile> = { shape: object({ nodes: list(namedOwnerShape) }) }
+
+export function writeTargetOwners(disk: Disk, path: string, table: ClusterTable): void {
+  disk.makeDirectory(directoryOf(path))
+  writeState(disk, path, format, { nodes: namedOwnersOf(table) })
+}
+
+/** Returns null if the file is missing, and the problem if it is damaged. */
+export function readTargetOwners(disk: Disk, path: string): OwnersFile | string | null {
+  return readState(disk, path, format)
+}
+
+function namedOwnersOf(table: ClusterTable): NamedOwner[] {
+  const { nodes, localInstances = [], awaitedOwners = [] } = table
+  const members = currentNodes(table)
+  const successorOf = (node: ClusterNode): ClusterNode =>
+    (hasLeft(node) ? members.find((member) => isOnMachineOf(placeOf(node), placeOf(member))) : undefined) ?? node
+
+  // A replacement stands for the drained node, whose records and names it has in effect
+  const byName = Map.groupBy([...members, ...nodes.filter(hasLeft)], (node) => successorOf(node).name)
+  const owners = Array.from(byName, ([name, same]) => ({
+    name,
+    formerNames: [...new Set(same.flatMap((node) => [...(node.formerNames ?? []), node.name]))].filter(
+      (one) => one !== name,
+    ),
+    hashes: localInstances.filter(({ node }) => same.some(({ number }) => number === node)).map(({ hash }) => hash),
+  }))
+  const stillAwaited = awaitedOwners.map((owner) => ({ ...owner, hashes: unrecordedHashes(table, owner) }))
+  return [...owners, ...stillAwaited]
+}
+
+function placeOf(node: ClusterNode): Parameters<typeof isOnMachineOf>[0] {
+  return {
+    number: node.number,
+    name: node.name,
+    host: machineOf(node.address),
+    absence: hasLeft(node) ? 'left' : undefined,
+  }
+}
+
+/** Leaves out what `promhive cluster assign` has given to another node meanwhile. */
+function unrecordedHashes({ localInstances = [] }: ClusterTable, { hashes }: NamedOwner): number[] {
+  const recorded = new Set(localInstances.map(({ hash }) => hash))
+  return hashes.filter((hash) => !recorded.has(hash))
+}
+
+/**
+ * Gives a node the records and former names that a backup has for it. A founder whose name is not in the backup is a new
+ * machine, and takes the place of the oldest member.
+ * @param table has the node's entry already.
+ */
+export function withRestoredTargets(
+  table: ClusterTable,
+  node: ClusterNode,
+  { isFounder }: Readonly<{ isFounder: boolean }>,
+): ClusterTable {
+  const { awaitedOwners = [], localInstances = [] } = table
+  const owner = awaitedOwners.find(({ name }) => name === node.name) ?? (isFounder ? awaitedOwners[0] : undefined)
+  if (owner === undefined) return table
+
+  const records = unrecordedHashes(table, owner).map((hash) => ({ hash, node: node.number }))
+  const entry = withFormerNames(node, [...owner.formerNames, owner.name])
+  const others = awaitedOwners.filter((other) => other !== owner)
+  return {
+    ...table,
+    nodes: table.nodes.map((one) => (one.number === node.number ? entry : one)),
+    localInstances: withRecords(localInstances, records),
+    awaitedOwners: others.length === 0 ? undefined : others,
+  }
+}

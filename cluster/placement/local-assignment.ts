@@ -1,0 +1,83 @@
+// Plans `promhive cluster assign`, which gives the local targets with certain values of `instance` to a node's machine.
+//
+// Two machines may each have a job of their own at localhost:8080. The assignment of one must not stop the other. So if
+// a target would move to a machine that does not have it, the record of the `instance` stays, and the new machine gets
+// records for the labels of its own targets.
+import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
+import type { AssignedTarget } from '../../protocols/http/cluster-responses.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import { withRecords } from './local-records.ts'
+import { instanceHashOf, isOnMachineOf, machineOfTarget, type LocalTarget, type Machines } from './local-targets.ts'
+
+export type AssignmentPlan = Readonly<{
+  localInstances: readonly LocalInstance[]
+  /** The targets that any member has with these instances. */
+  targets: readonly AssignedTarget[]
+}>
+
+/** @param targetsByMember the local targets in the configuration of each member. */
+export function planAssignment(
+  hive: Machines,
+  node: NodeId,
+  instances: readonly string[],
+  targetsByMember: ReadonlyMap<NodeId, readonly LocalTarget[]>,
+): AssignmentPlan {
+  const plans = Array.from(new Set(instances), (instance) => {
+    const withInstance = (number: NodeId): readonly LocalTarget[] =>
+      targetsByMember.get(number)?.filter((target) => target.instance === instance) ?? []
+    return planInstance(hive, node, instance, withInstance)
+  })
+
+  const records = plans.flatMap(({ hashes }) => hashes.map((hash) => ({ hash, node })))
+  return {
+    localInstances: withRecords(hive.localInstances ?? [], records),
+    targets: plans.flatMap(({ targets }) => targets),
+  }
+}
+
+/** Returns the hashes to record for the node, and what becomes of each target. */
+function planInstance(
+  hive: Machines,
+  node: NodeId,
+  instance: string,
+  targetsOf: (member: NodeId) => readonly LocalTarget[],
+): Readonly<{ hashes: readonly number[]; targets: readonly AssignedTarget[] }> {
+  const destination = hive.nodes.find(({ number }) => number === node)!
+  const isAmong = (nodes: Machines['nodes'], { labelsHash }: LocalTarget): boolean =>
+    nodes.some(({ number }) => targetsOf(number).some((one) => one.labelsHash === labelsHash))
+  const newMachine = hive.nodes.filter((other) => isOnMachineOf(destination, other))
+
+  const all = hive.nodes.flatMap(({ number }) => targetsOf(number))
+  const distinct = new Map(all.map((target) => [`${target.labelsHash} ${target.nodeLabel}`, target]))
+  const unlabelled = [...distinct.values()].filter(({ nodeLabel }) => nodeLabel === undefined)
+  const labelled = [...distinct.values()].filter(({ nodeLabel }) => nodeLabel !== undefined)
+
+  const staying = unlabelled.filter(
+    (target) => !isAmong(newMachine, target) && isAmong(machineOfTarget(hive, target).nodes, target),
+  )
+  const moving = unlabelled.filter((target) => staying.length === 0 || isAmong(newMachine, target))
+  const movingHashes = moving.map(({ labelsHash }) => labelsHash!)
+
+  // A record for labels comes before that of the instance, so it has to move too
+  const hashes =
+    staying.length === 0
+      ? [instanceHashOf({ instance }), ...movingHashes.filter((hash) => hasRecord(hive, hash))]
+      : movingHashes
+
+  const described = (target: LocalTarget, outcome: AssignedTarget['outcome'], name: string): AssignedTarget => ({
+    job: target.job,
+    instance,
+    outcome,
+    node: name,
+  })
+  const targets = [
+    ...moving.map((target) => described(target, 'assigned', destination.name)),
+    ...staying.map((target) => described(target, 'not-configured', machineOfTarget(hive, target).name)),
+    ...labelled.map((target) => described(target, 'labelled', target.nodeLabel!)),
+  ]
+  return { hashes, targets }
+}
+
+function hasRecord({ localInstances = [], awaitedOwners = [] }: Machines, hash: number): boolean {
+  return localInstances.some((one) => one.hash === hash) || awaitedOwners.some(({ hashes }) => hashes.includes(hash))
+}

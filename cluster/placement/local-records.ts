@@ -1,0 +1,40 @@
+// Changes the table's records of which node has which local targets. local-targets.ts reads them.
+//
+// A record is for an `instance`, so that it outlasts edits of jobs and labels. A record for one target's labels makes an
+// exception from that. It comes from release 0.8, from an assignment (local-assignment.ts), or from the label
+// `__promhive_node__` (actors/membership/label-records.ts).
+import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import { instanceHashOf } from './local-targets.ts'
+import type { WorkItem } from './work-item.ts'
+
+/** Keeps the table small. */
+export const localInstancesMax = 1_000
+
+type Records = readonly LocalInstance[]
+
+/**
+ * Records a node for those of its targets that have no record yet. Returns null if there is nothing to add, or no room.
+ * Records outlast their targets, which other nodes may still have. They are dropped only to make room.
+ * @param recordsLabels whether to add the records that release 0.8 needs, too.
+ */
+export function withScraped(
+  records: Records,
+  node: NodeId,
+  scraped: readonly WorkItem[],
+  { recordsLabels }: Readonly<{ recordsLabels: boolean }>,
+): Records | null {
+  const inUse = new Set(scraped.flatMap((target) => [instanceHashOf(target), target.labelsHash!]))
+  const wanted = recordsLabels ? inUse : new Set(scraped.map(instanceHashOf))
+  const added = [...wanted.difference(new Set(records.map(({ hash }) => hash)))].map((hash) => ({ hash, node }))
+
+  const hasRoom = records.length + added.length <= localInstancesMax
+  const kept = hasRoom ? records : records.filter((one) => one.node !== node || inUse.has(one.hash))
+  const fitting = added.slice(0, Math.max(0, localInstancesMax - kept.length))
+  return fitting.length > 0 ? [...kept, ...fitting] : null
+}
+
+/** Adds records. They replace those with the same hashes. */
+export function withRecords(records: Records, added: Records): Records {
+  return [...new Map([...records, ...added].map((record) => [record.hash, record])).values()]
+}

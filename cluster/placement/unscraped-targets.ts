@@ -1,0 +1,77 @@
+// Finds the pinned targets that nobody scrapes until the operator acts, and says what to do. A node that is only down
+// or restarting does not count.
+import { shellWord } from '../../src/core/base/escapes.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import { quote } from '../../src/core/model/labels.ts'
+import { isMember, machineOfTarget, type TargetMachine } from './local-targets.ts'
+import { lacks } from './node-facts.ts'
+import { nodeLabelName, type WorkItem } from './work-item.ts'
+import { isPinned, type Assignment } from './work-owner.ts'
+
+export type UnscrapedTarget = Readonly<{
+  job: string
+  instance: string
+  /** A clause in lower case. */
+  reason: string
+  /** A sentence without its full stop. */
+  advice: string
+  /** Whether it gets `up` 0, because its machine has no member. Otherwise it has no `up` at all. */
+  isRecordedDown: boolean
+}>
+
+type Explanation = Pick<UnscrapedTarget, 'reason' | 'advice'>
+
+/**
+ * Undefined if the target's machine has a member that has the target.
+ * @param own the node in whose configuration the target is.
+ */
+export function asUnscraped(assignment: Assignment, own: NodeId, target: WorkItem): UnscrapedTarget | undefined {
+  if (!isPinned(assignment, target)) return undefined
+
+  const machine = machineOfTarget(assignment, target)
+  const members = machine.nodes.filter(isMember)
+  if (members.some((node) => !lacks(node, target))) return undefined
+
+  const { job, instance = '' } = target
+  const ownName = assignment.nodes.find(({ number }) => number === own)!.name
+  const explanation =
+    members.length > 0 ? explainLacking(machine, ownName) : explainAbsent(machine, instance, assignment)
+  return { job, instance, ...explanation, isRecordedDown: members.length === 0 }
+}
+
+/** The error that the page Targets shows. */
+export function unscrapedError({ reason, advice }: UnscrapedTarget): string {
+  return `not scraped: ${reason}. ${advice}`
+}
+
+function explainLacking(machine: TargetMachine, ownName: string): Explanation {
+  const label = `${nodeLabelName}: ${quote(ownName)}`
+  return {
+    reason: `${describeMachine(machine)}, which does not have this target`,
+    advice: `To scrape it on ${ownName}, give it the label ${label}. Otherwise configure it on ${machine.name}, or remove it`,
+  }
+}
+
+function explainAbsent(machine: TargetMachine, instance: string, { nodes }: Assignment): Explanation {
+  const isDrained = machine.nodes.length > 0
+  const reason = `${describeMachine(machine)}, which ${isDrained ? 'was drained' : 'is no node of this hive'}`
+
+  if (machine.chosenBy === 'hive') {
+    const command = `promhive cluster assign NODE ${shellWord(instance)}`
+    const advice = isDrained
+      ? `To choose another machine, run ${command}`
+      : `Let ${machine.name} join, or run ${command}`
+    return { reason, advice }
+  }
+
+  const names = nodes.filter(isMember).map(({ name }) => name)
+  return {
+    reason,
+    advice: `Set its label ${nodeLabelName} to a member (${names.join(', ')}), or remove it, with promhive remove if it was added`,
+  }
+}
+
+function describeMachine({ chosenBy, name }: TargetMachine): string {
+  if (chosenBy === 'hive') return `its address means the machine of ${name}`
+  return `its label ${chosenBy === 'label' ? nodeLabelName : 'instance'} names ${name}`
+}
