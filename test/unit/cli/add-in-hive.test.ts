@@ -1,0 +1,54 @@
+// `promhive add` and `promhive remove` for loopback addresses, on two nodes that share their target files.
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { expect, it, onTestFinished } from 'vitest'
+import { add, remove } from '../../../src/cli/add/add.ts'
+import { TargetFiles } from '../../../src/cli/add/target-files.ts'
+import { sharedMarker, targetDirectories } from '../../../src/config/init-layout.ts'
+import { temporaryDirectory } from '../../support/processes.ts'
+
+async function setUp() {
+  const home = temporaryDirectory()
+  onTestFinished(home.remove)
+  const server = createServer((_, response) => response.end('# TYPE probe_success gauge\nprobe_success 1\n'))
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  const address = `127.0.0.1:${server.address().port}`
+
+  const jobs = Object.entries(targetDirectories).map(([kind, directory]) => {
+    mkdirSync(`${home.path}/${directory}`, { recursive: true })
+    return { job_name: kind, file_sd_configs: [{ files: [`${directory}/*.yml`] }] }
+  })
+  writeFileSync(`${home.path}/prometheus.yml`, JSON.stringify({ scrape_configs: jobs }))
+
+  const io = { readFile: readFileSync, glob: globSync, print() {}, printError() {} }
+  return {
+    address,
+    becomeNode: (name) => writeFileSync(`${home.path}/${targetDirectories.machines}/${sharedMarker}`, name),
+    add: (text, flags) => add(text, { directory: home.path, ports: [], force: true, ...flags }, io),
+    remove: (text) => remove(text, home.path, io),
+    nodes: () => new TargetFiles(home.path, io).list().map(({ node }) => node),
+  }
+}
+
+it.each([
+  { kind: 'an exporter', prefix: '', flagsOf: () => ({}) },
+  { kind: 'an exporter with a name', prefix: '', flagsOf: (node) => ({ name: `db-of-${node}`, job: 'db' }) },
+  { kind: 'a site', prefix: 'http://', flagsOf: (node) => (node === 'first' ? {} : { name: 'shop' }) },
+])('each node adds and removes $kind for its own machine', async ({ prefix, flagsOf }) => {
+  const { address, becomeNode, add, remove, nodes } = await setUp()
+  for (const node of ['first', 'second', 'second']) {
+    becomeNode(node)
+    await add(prefix + address, flagsOf(node))
+  }
+  expect(nodes().sort()).toEqual(['first', 'second'])
+
+  remove(prefix + address)
+  expect(nodes()).toEqual(['first'])
+})
+
+it('a single server names no node', async () => {
+  const { address, add, nodes } = await setUp()
+  await add(address, { name: 'db' })
+  expect(nodes()).toEqual([null])
+})
