@@ -1,5 +1,5 @@
-// The changes to the table by which an operator drains nodes or takes one back, and the check before a node gets targets
-// on loopback. Null means that there is nothing to change.
+// The changes to the table by which an operator drains nodes or takes one back, and the check before a node gets
+// targets on loopback. Null means that there is nothing to change.
 import { isNamedAfter } from '../../cluster/placement/local-targets.ts'
 import { nodeLabelName } from '../../cluster/placement/work-item.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'

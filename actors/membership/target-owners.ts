@@ -67,8 +67,8 @@ function unrecordedHashes({ localInstances = [] }: ClusterTable, { hashes }: Nam
 }
 
 /**
- * Gives a node the records and former names that a backup has for it. A founder whose name is not in the backup is a new
- * machine, and takes the place of the oldest member.
+ * Gives a node the records and former names that a backup has for it. A founder whose name is not in the backup is a
+ * new machine, and takes the place of the oldest member.
  * @param table has the node's entry already.
  */
 export function withRestoredTargets(

@@ -1,7 +1,7 @@
 // Changes the table's records of which node has which local targets. local-targets.ts reads them.
 //
-// A record is for an `instance`, so that it outlasts edits of jobs and labels. A record for one target's labels makes an
-// exception from that. It comes from release 0.8, from an assignment (local-assignment.ts), or from the label
+// A record is for an `instance`, so that it outlasts edits of jobs and labels. A record for one target's labels makes
+// an exception from that. It comes from release 0.8, from an assignment (local-assignment.ts), or from the label
 // `__promhive_node__` (actors/membership/label-records.ts).
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'

@@ -82,7 +82,10 @@ function machineOfNode(nodes: readonly NodeFacts[], home: NodeFacts): TargetMach
   return { chosenBy: 'hive', name: home.name, nodes: nodes.filter((node) => isOnMachineOf(home, node)) }
 }
 
-/** The node that a value of `__promhive_node__` means. A member wins over a drained node, and a name over a former one. */
+/**
+ * The node that a value of `__promhive_node__` means. A member wins over a drained node, and a current name over a
+ * former one.
+ */
 export function nodeNamed<Node extends NodeNames>(nodes: readonly Node[], label: string): Node | undefined {
   const findAmong = (some: readonly Node[]): Node | undefined =>
     some.find(({ name }) => name === label) ??

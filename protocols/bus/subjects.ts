@@ -93,7 +93,7 @@ export const subjects = {
    * response, the last inventory stays in use.
    */
   inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
-  /** Takes values of `instance`, and returns the receiver's targets with these. Without a response, an assignment fails. */
+  /** Returns the receiver's targets with these values of `instance`. Without a response, an assignment fails. */
   localTargets: (node: NodeId) =>
     requestSubject<readonly string[], readonly ListedLocalTarget[]>(`hive.local-targets.${node}`),
   /**

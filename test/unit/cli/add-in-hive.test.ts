@@ -41,7 +41,7 @@ it.each([
     becomeNode(node)
     await add(prefix + address, flagsOf(node))
   }
-  expect(nodes().sort()).toEqual(['first', 'second'])
+  expect(nodes().map(String).sort()).toEqual(['first', 'second'])
 
   remove(prefix + address)
   expect(nodes()).toEqual(['first'])
