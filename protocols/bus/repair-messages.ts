@@ -49,6 +49,8 @@ export type ForeignBlock = TimeSpan &
     bytes: number
     isDamaged: boolean
     arrivedMs?: number | undefined
+    /** Whether this copy has arrived since its node started. Releases before 0.10 do not say. */
+    isNew?: boolean
     /** Null until they are measured. Missing if the node has no retention by size, or runs release 0.4 or older. */
     sizes?: ImportSizes | null
   }>

@@ -25,6 +25,7 @@ import type { PendingSize } from '../../../protocols/bus/heartbeat.ts'
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { ImportRoom } from './import-room.ts'
 import { MeasuredSizes, type MeasuredSizesDependencies } from './measured-sizes.ts'
+import { RepeatedImports } from './repeated-imports.ts'
 
 export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ peers: Pick<Peers, 'request'> }>
 
@@ -56,6 +57,7 @@ export class BlockImports {
   #polling: Polling = { kind: 'active' }
   readonly #room: ImportRoom
   readonly #sizes: MeasuredSizes
+  readonly #repeats = new RepeatedImports()
   /** By shard: why its last attempt to import or repair has lacked disk space. replica-repair.ts keeps it current. */
   readonly diskWaits = new Map<ShardId, string>()
 
@@ -190,7 +192,13 @@ export class BlockImports {
   }
 
   #noteState(node: NodeId, state: ImportState): void {
+    const own = this.#deps.membership.number
+    const ownBlocks = node === own ? state.blocks : (this.#states.get(own)?.blocks ?? [])
+    // The states that are older than a new block come first
+    this.#repeats.check(ownBlocks, this.#states)
     this.#states.set(node, state)
+    this.#repeats.check(ownBlocks, this.#states)
+
     this.#blocks.set(
       node,
       Map.groupBy(state.blocks, ({ key }) => key),
@@ -219,6 +227,10 @@ export class BlockImports {
 
     const others = this.#others
     const states = await this.#exchangeWith(others, state)
+    this.#repeats.endChecks([membership.number, ...others])
+    // Nothing may be removed before the repeats are safe, so the next poll does the rest
+    if (this.#repeats.repeats.length > 0) return this.#importAgain(this.#repeats.repeats)
+
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
     const haveAllResponded = states.length === others.length
     if (haveAllResponded) {
@@ -269,6 +281,19 @@ export class BlockImports {
     const old = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
     for (const key of gone) this.#room.forcedKeys.delete(key)
     if (old.length > 0) await this.#updateWorkers(noAnnouncements, old)
+  }
+
+  /** Links blocks under new names, which gives them keys that no replica has imported and no deletion names. */
+  async #importAgain(ulids: readonly string[]): Promise<void> {
+    const { workers, logger } = this.#deps
+    for (const ulid of ulids) {
+      const newName = await workers.request(foreignBlocksWorker, repairOperations.linkAsNew, { ulid })
+      this.#repeats.noteNewKey(ulid)
+      if (newName !== null)
+        logger.info({ block: ulid, as: newName }, 'A block that was imported before is imported again')
+    }
+    // Makes all workers reload their blocks
+    await workers.requestAll(operations.maintain, null)
   }
 
   async #dropImported(blocks: readonly ForeignBlock[]): Promise<void> {

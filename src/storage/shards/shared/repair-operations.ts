@@ -60,6 +60,11 @@ export const repairOperations = {
   imports: operation<Pick<ImportState, 'blocks' | 'deletions'> & Readonly<{ gone: readonly string[] }>, ImportState>(
     'imports',
   ),
+  /**
+   * Links a foreign block under a new name, in the state in which it has arrived. Returns that name; null if the block
+   * is gone or cannot be opened.
+   */
+  linkAsNew: operation<Readonly<{ ulid: string }>, string | null>('linkAsNew'),
   /** Removes foreign blocks that all replicas of the hive have imported. */
   dropImported: operation<readonly ForeignBlock[], null>('dropImported'),
   /**

@@ -7,6 +7,7 @@ import type { Disk } from '../../../core/ports/disk.ts'
 import { listNumbered } from '../../../core/ports/foreign-files.ts'
 import { blockNames, deleteBlock, linkBlock } from './directory.ts'
 import { readMeta, writeMeta } from './meta.ts'
+import { writeTombstones, type Tombstones } from './tombstones.ts'
 import { derivedUlid } from './ulid.ts'
 
 const sampledBytes = 64 << 10
@@ -34,21 +35,37 @@ export function makeBlockForeign(disk: Disk, directory: string, name: string, sa
   const path = `${directory}/${name}`
   const meta = readMeta(disk, path)
   const ulid = derivedUlid(name, `${meta.shard?.generation} ${salt ?? meta.shard?.hive ?? fingerprint(disk, path)}`)
-  const target = `${directory}/${ulid}`
-  if (!disk.exists(target)) {
-    disk.remove(`${target}.tmp`)
-    linkBlock(disk, path, `${target}.tmp`)
-    writeMeta(disk, `${target}.tmp`, {
-      ...meta,
-      ulid,
-      shard: null,
-      compaction: { ...meta.compaction, sources: [ulid], parents: [] },
-    })
-    disk.rename(`${target}.tmp`, target)
-    disk.syncDirectory(directory)
-  }
+  linkForeignCopy(disk, directory, { from: name, to: ulid })
   deleteBlock(disk, directory, name)
   return ulid
+}
+
+/**
+ * Makes a foreign block of hard links to another block of the same directory, unless it exists.
+ * @param copy `tombstones` replace those of the original.
+ */
+export function linkForeignCopy(
+  disk: Disk,
+  directory: string,
+  { from, to, tombstones }: Readonly<{ from: string; to: string; tombstones?: Tombstones }>,
+): void {
+  const target = `${directory}/${to}`
+  if (disk.exists(target)) return
+
+  const unfinished = `${target}.tmp`
+  const meta = readMeta(disk, `${directory}/${from}`)
+  disk.remove(unfinished)
+  linkBlock(disk, `${directory}/${from}`, unfinished)
+  if (tombstones !== undefined) writeTombstones(disk, unfinished, tombstones)
+  writeMeta(disk, unfinished, {
+    ...meta,
+    ulid: to,
+    stats: { ...meta.stats, numTombstones: tombstones?.count ?? meta.stats.numTombstones },
+    shard: null,
+    compaction: { ...meta.compaction, sources: [to], parents: [] },
+  })
+  disk.rename(unfinished, target)
+  disk.syncDirectory(directory)
 }
 
 /** The sizes and last bytes of a block's files. An index ends with a checksum over all its label pairs. */

@@ -13,9 +13,11 @@ import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
 import type { Disk } from '../../../../core/ports/disk.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
+import { linkForeignCopy } from '../../../tsdb/block/foreign.ts'
 import { readMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
-import { ulidTimeMs } from '../../../tsdb/block/ulid.ts'
+import type { Tombstones } from '../../../tsdb/block/tombstones.ts'
+import { derivedUlid, ulidTimeMs } from '../../../tsdb/block/ulid.ts'
 import { overlaps, spanOf } from '../../shared/losses.ts'
 import type { ListedBlock } from '../../shared/manifest-file.ts'
 import { foreignBlocksWorker, type WorkerSetup } from '../../shared/worker-protocol.ts'
@@ -48,6 +50,8 @@ export class BlockDamage {
   /** For each foreign block, the deletions that `deleteInForeign` has applied, as JSON. */
   readonly #appliedDeletions = new WeakMap<BlockReader, Set<string>>()
   readonly #arrivals = new WeakMap<BlockMeta, number>()
+  /** For each foreign block that has arrived since the start: the tombstones that it came with. */
+  readonly #tombstonesAtArrival = new WeakMap<BlockReader, Tombstones>()
 
   constructor(deps: BlockDamageDependencies) {
     this.#deps = deps
@@ -197,7 +201,7 @@ export class BlockDamage {
    * this copy.
    */
   #arrivedMs(meta: BlockMeta): number {
-    const { disk, clock, setup, manifests, log } = this.#deps
+    const { disk, clock, setup, blocks, manifests, log } = this.#deps
     if (this.#arrivals.has(meta)) return this.#arrivals.get(meta)!
 
     const path = `${setup.dataDirectory}/${meta.ulid}/arrival.json`
@@ -219,7 +223,24 @@ export class BlockDamage {
       )
     }
     this.#arrivals.set(meta, arrivedMs)
+    const block = blocks.get(meta.ulid)
+    if (!isStored && block !== undefined) this.#tombstonesAtArrival.set(block, block.tombstones)
     return arrivedMs
+  }
+
+  /**
+   * See `repairOperations.linkAsNew`. The block may have got tombstones since its arrival, from deletions that named an
+   * earlier copy by the same key.
+   */
+  linkAsNew(ulid: string): string | null {
+    const { disk, setup, blocks } = this.#deps
+    const block = blocks.get(ulid)
+    if (block === undefined) return null
+
+    const name = derivedUlid(ulid, `arrived ${this.#arrivedMs(block.meta)}`)
+    const tombstones = this.#tombstonesAtArrival.get(block) ?? block.tombstones
+    linkForeignCopy(disk, setup.dataDirectory, { from: ulid, to: name, tombstones })
+    return name
   }
 
   /** Only the worker that manages a block writes its tombstones. The others hide the samples in memory. */
@@ -242,7 +263,13 @@ export class BlockDamage {
         bytes: blocks.get(meta.ulid)?.sizeBytes ?? 0,
         isDamaged,
         arrivedMs: this.#arrivedMs(meta),
+        isNew: this.#isNew(meta.ulid),
       }))
+  }
+
+  #isNew(ulid: string): boolean {
+    const block = this.#deps.blocks.get(ulid)
+    return block !== undefined && this.#tombstonesAtArrival.has(block)
   }
 
   /** Notes that a replica must import its series from these blocks, unless it has done so. */

@@ -88,6 +88,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       damage.deleteInBlocks(new Set(keys), deletions)
       return done
     },
+    linkAsNew: ({ ulid }) => ({ body: damage.linkAsNew(ulid) }),
     dropImported(imported) {
       for (const { ulid } of imported) {
         const block = blocks.get(ulid)

@@ -1,0 +1,55 @@
+// Detects that a foreign block is imported a second time, for example to undo a deletion. Replicas remember the key of
+// an imported block for a while, so they would skip the new copy, and its node would remove it unread.
+//
+// A new copy is a repeat if a replica had imported its key before it could know of this copy. So for each node, only
+// one state counts: the last one before the copy was found or, after a restart, the first one.
+import type { ForeignBlock, ImportState } from '../../../protocols/bus/repair-messages.ts'
+import type { NodeId } from '../../core/model/ids.ts'
+
+/** `decided`: the copy is no repeat, or is being imported under a new key. */
+type Check = {
+  verdict: 'open' | 'repeat' | 'decided'
+  readonly checkedNodes: Set<NodeId>
+  /** Tells the copy from an earlier one with the same ULID. */
+  readonly arrivedMs: number | undefined
+}
+
+export class RepeatedImports {
+  /** By ULID of each new copy on this node. */
+  #checks = new Map<string, Check>()
+
+  /** To be called with each state of any node, and with this node's blocks before they are announced. */
+  check(ownBlocks: readonly ForeignBlock[], states: ReadonlyMap<NodeId, ImportState>): void {
+    const previous = this.#checks
+    this.#checks = new Map()
+    for (const { ulid, key, arrivedMs, isNew = false } of ownBlocks) {
+      if (!isNew) continue
+      const known = previous.get(ulid)
+      const isKnown = known !== undefined && known.arrivedMs === arrivedMs
+      const check: Check = isKnown ? known : { verdict: 'open', checkedNodes: new Set(), arrivedMs }
+      this.#checks.set(ulid, check)
+
+      for (const [node, { imported }] of states) {
+        if (check.verdict !== 'open' || check.checkedNodes.has(node)) continue
+        check.checkedNodes.add(node)
+        if (imported.some(([, keys]) => keys.includes(key))) check.verdict = 'repeat'
+      }
+    }
+  }
+
+  /** Ends the checks that cover these nodes. A node that joins later may copy a replica that has imported the copy. */
+  endChecks(members: readonly NodeId[]): void {
+    for (const check of this.#checks.values())
+      if (check.verdict === 'open' && members.every((node) => check.checkedNodes.has(node))) check.verdict = 'decided'
+  }
+
+  /** The ULIDs of the repeats that have no new key yet. */
+  get repeats(): string[] {
+    return [...this.#checks].filter(([, { verdict }]) => verdict === 'repeat').map(([ulid]) => ulid)
+  }
+
+  noteNewKey(ulid: string): void {
+    const check = this.#checks.get(ulid)
+    if (check !== undefined) check.verdict = 'decided'
+  }
+}
