@@ -233,10 +233,7 @@ export class NodeMembership implements Membership {
   #becomeSuperseded(epoch: number): void {
     if (this.fence !== null) return
     this.#incarnation.storeSuccessorEpoch(epoch)
-    this.#becomeFenced(
-      'superseded',
-      'a newer process has started as this node, probably on a copy of its data directory',
-    )
+    this.#becomeFenced('superseded', this.#incarnation.whySuperseded(nodeOf(this.table, this.number)))
   }
 
   #becomeFenced(kind: Fence, why: string): void {
@@ -255,6 +252,9 @@ export class NodeMembership implements Membership {
     const { table, number } = this
     const { state, incarnation: inTable } = nodeOf(table, number) ?? { state: 'left' }
     if (inTable !== undefined && this.#incarnation.isSupersededBy(inTable)) this.#becomeSuperseded(inTable.epoch)
+    // An ack may have fenced this process while its table was too old to show the cause
+    if (this.fence?.kind === 'superseded')
+      this.fence = { kind: 'superseded', why: this.#incarnation.whySuperseded(nodeOf(table, number)) }
 
     const { foreign } = this.#localTable
     if (foreign !== null && isOlder(foreign, table))

@@ -1,6 +1,7 @@
 // This process as an incarnation of its node. Two processes may run as the same node, for example on copies of one data
 // directory. Each start therefore chooses a higher epoch, and the process with the highest one supersedes the others.
-import type { Incarnation } from '../../protocols/bus/cluster-table.ts'
+import type { ClusterNode, Incarnation } from '../../protocols/bus/cluster-table.ts'
+import { hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { randomHex, type MembershipDependencies } from './joining.ts'
@@ -58,6 +59,15 @@ export class OwnIncarnation {
   isSupersededBy(inTable: Incarnation): boolean {
     const own = this.#current
     return own !== null && inTable.epoch >= own.epoch && inTable.id !== own.id
+  }
+
+  /** Explains a newer epoch by this node's entry in the table. departed-writers.ts makes one without a process. */
+  whySuperseded(entry: ClusterNode | undefined): string {
+    if (entry?.incarnation !== undefined && this.isSupersededBy(entry.incarnation))
+      return 'a newer process has started as this node, probably on a copy of its data directory'
+    return hasLeft(entry)
+      ? 'this node was drained, and the hive has not heard of it for six hours. It rejoins at its next start'
+      : 'the hive no longer accepts its records'
   }
 
   /** The next start on this directory must get a higher epoch than the superseding process, whatever the clock says. */

@@ -386,9 +386,10 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
       return { body: true }
     },
     // Writes the samples of records that the replica has not applied as a block
-    async sealRecords({ shard, records, directory }) {
+    async sealRecords({ shard, records, directory, ignoresReplica = false }) {
       const inMemory = new ChunkStore(state.ports.disk, () => '')
-      const unapplied = new TemporaryHead(shard, shards.get(shard), inMemory, state.head.options)
+      const replica = ignoresReplica ? undefined : shards.get(shard)
+      const unapplied = new TemporaryHead(shard, replica, inMemory, state.head.options)
       for (const record of records) unapplied.apply(record)
       await cuts.writeHeads(directory, [unapplied.shard])
       return done

@@ -56,6 +56,8 @@ type ShardPosition = {
   applied: Offset
   /** Spool offset of the last record that was removed. */
   trimmed: Offset
+  /** While this is set, no record is removed (see `holdRecords`). */
+  isHeld: boolean
   /**
    * Number of records that `append` is still writing to disk and that NATS has not accepted. Newer records must not
    * overtake them (see `isSpooling`).
@@ -130,6 +132,7 @@ export class Spool {
         sent: before,
         applied: before,
         trimmed: before,
+        isHeld: false,
         writesInProgress: 0,
         awaitingAck: [],
         ackedSharedOffset: 0,
@@ -257,6 +260,26 @@ export class Spool {
     return this.#deps.log.read(shard, Math.max(after, this.#positionOf(shard).applied) + 1)
   }
 
+  /** The records from a spool offset on, including applied ones that have not been removed. */
+  read(shard: ShardId, from: Offset): AsyncIterable<LogRecord> {
+    return this.#deps.log.read(shard, from)
+  }
+
+  /** Keeps a shard's records on disk, also beyond `close`, until the returned function is called. */
+  holdRecords(shard: ShardId): () => void {
+    const position = this.#positionOf(shard)
+    position.isHeld = true
+    return () => {
+      position.isHeld = false
+      this.#trimLater(shard)
+    }
+  }
+
+  /** Lets `close` remove the records that NATS has accepted. For a superseded process, which gets no acks. */
+  assumeSentAreApplied(): void {
+    for (const position of this.#positions) position.applied = position.sent
+  }
+
   /** The spool offsets of the first and the last record that no replica has applied. */
   unappliedRange(shard: ShardId): Readonly<{ first: Offset; last: Offset }> {
     return { first: this.#positionOf(shard).applied + 1, last: this.#deps.log.end(shard) }
@@ -281,7 +304,11 @@ export class Spool {
     const firstUnacked = awaitingAck.findIndex((one) => one.sharedOffset > offset)
     const acked = awaitingAck.splice(0, firstUnacked < 0 ? awaitingAck.length : firstUnacked)
     position.applied = acked.at(-1)!.spoolOffset
+    this.#trimLater(shard)
+  }
 
+  #trimLater(shard: ShardId): void {
+    const position = this.#positionOf(shard)
     const { applied, generation } = position
     this.#deps.clock.after(recentMs, () => {
       if (position.generation === generation && !this.#isStopped) void this.#trim(shard, applied)
@@ -291,7 +318,7 @@ export class Spool {
   async #trim(shard: ShardId, offset: Offset): Promise<void> {
     const { log, logger } = this.#deps
     const position = this.#positionOf(shard)
-    if (offset <= position.trimmed) return
+    if (offset <= position.trimmed || position.isHeld) return
     position.trimmed = offset
     await log
       .trim(shard, offset + 1)

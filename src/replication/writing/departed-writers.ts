@@ -2,6 +2,7 @@
 // record of the same node with a newer epoch, which normally follows a restart. A node that is gone sends no such
 // record. So once a removed node has been down for six hours, the planner appends an empty record in its name, with a
 // newer epoch, to each shard. Going through the log makes all replicas release the series at the same offset.
+// If the node returns after all, refused-records.ts keeps the samples of its spool.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { every, type Clock } from '../../core/ports/clock.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
@@ -14,6 +15,8 @@ import type { NodeId } from '../../core/model/ids.ts'
 export type DepartedWritersDependencies = Readonly<{ membership: Membership; log: Pick<Log, 'append'>; clock: Clock }>
 
 const downMsMin = 6 * 3_600_000
+/** How far the epoch of such a record lies in the past. */
+export const releaseEpochAgeMs = downMsMin / 2
 const checkEveryMs = abandonedMs
 
 /** Checks periodically for departed nodes. Returns a function that stops the checks. */
@@ -28,7 +31,7 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
         // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last
         // start, so an epoch from that time supersedes the last run. That time is also before any future start, so
         // replicas would still accept the node's records if it returned.
-        const epoch = Math.floor((clock.nowMs() - downMsMin / 2) / 1000)
+        const epoch = Math.floor((clock.nowMs() - releaseEpochAgeMs) / 1000)
         if (await supersede(number * publisherEpochs + epoch, deps)) done.add(number)
       }
     }

@@ -1,8 +1,8 @@
 // What a fenced process does before it exits. It takes no more writes, but it may hold acknowledged samples that exist
 // nowhere else. How it saves them depends on why it is fenced:
 //
-//   superseded   A newer incarnation of its node has started, so replicas refuse its records. It resends the unacked
-//                ones under an alias: a publisher id that belongs to no node.
+//   superseded   Replicas refuse its records: a newer incarnation of its node has started, or the hive has given up the
+//                node (departed-writers.ts). It resends the unacked ones under an alias: a publisher id of no node.
 //   displaced    Its hive must join an older one of the same name. It seals its replicas and its unacked records as
 //                blocks (sealed-blocks.ts), which the older hive imports once the node has joined it.
 //
@@ -99,6 +99,9 @@ async function resendRecords({
     await clock.sleep(retryMs)
     await appender.drain()
   }
+
+  // Otherwise the next run would send them under their old publisher, and keep them as refused (refused-records.ts)
+  hiveLog.spool.assumeSentAreApplied()
 
   // Nobody will write under the alias again. An empty record with its next epoch makes the replicas release its open
   // series.

@@ -47,6 +47,8 @@ export type OnApplied = (
   isPartial: boolean,
   modulus: number,
 ) => void
+/** A replica has refused a record of this node, because it knows the newer `epoch`. */
+export type OnSuperseded = (shard: ShardId, epoch: number) => void
 type Ack = Readonly<{
   shard: ShardId
   offset: Offset
@@ -88,6 +90,9 @@ export class RecordAcks {
    */
   readonly #awaitingDisk = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
+  /** By shard: the epoch that has superseded a record of this node. The spool sends before there is a handler. */
+  readonly #supersedingEpochs = new Map<ShardId, number>()
+  #onSuperseded: OnSuperseded = () => {}
 
   constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>) {
     this.#logStatus = log
@@ -99,6 +104,7 @@ export class RecordAcks {
 
   /** Handles another node's acks of this node's records. `#addToBatch` describes the layout. */
   #receive({ epoch = 0, offsets, refusals, partial = [], moduli }: AckBatch): void {
+    for (const [index, ofRecord] of refusals) this.#noteIfSuperseded(offsets[index]!, ofRecord)
     // A newer epoch of this node fences this process.
     this.#membership.noteEpoch(epoch)
     if (this.#membership.fence !== null) return
@@ -115,6 +121,19 @@ export class RecordAcks {
   /** Sets the handler for acks of this node's own records. */
   onAck(onApplied: OnApplied): void {
     this.#onApplied = onApplied
+  }
+
+  /** Sets the handler for superseded records, which is called before that for their acks, and for earlier ones now. */
+  onSuperseded(handler: OnSuperseded): void {
+    this.#onSuperseded = handler
+    for (const [shard, epoch] of this.#supersedingEpochs) handler(shard, epoch)
+  }
+
+  #noteIfSuperseded(shard: ShardId, refusals: Uint32Array | null): void {
+    const epoch = supersededBy(refusals)
+    if (epoch === 0) return
+    this.#supersedingEpochs.set(shard, epoch)
+    this.#onSuperseded(shard, epoch)
   }
 
   /** Whether this node currently sends acks for a shard. */
@@ -225,6 +244,7 @@ export class RecordAcks {
     // If the replica has refused the record because of a newer incarnation, the ack has that incarnation's epoch.
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
     if (writer === number) {
+      this.#noteIfSuperseded(shard, refusals)
       // As in `#receive`, a newer epoch fences this process, which must then ignore the ack.
       this.#membership.noteEpoch(epoch)
       if (this.#membership.fence === null) this.#onApplied(shard, offset, refusals, isPartial, modulus)

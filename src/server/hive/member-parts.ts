@@ -27,6 +27,8 @@ import { PeerResponder, type PeerResponderDependencies } from '../../replication
 import type { Peers } from '../../replication/peers/peers.ts'
 import { AutoSplit } from '../../replication/splitting/auto-split.ts'
 import { ShardSplitter } from '../../replication/splitting/shard-splitter.ts'
+import { RefusedRecords } from '../../replication/spooling/refused-records.ts'
+import type { RecordAcks } from '../../replication/writing/record-acks.ts'
 import type { Spool } from '../../replication/spooling/spool.ts'
 import { ShardReplicas } from '../../replication/replicas/shard-replicas.ts'
 import { trimLogs } from '../../replication/writing/trimming.ts'
@@ -74,6 +76,7 @@ export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' 
     appender: LogAppender
     hiveLog: HiveLog
     spool: Spool
+    acks: Pick<RecordAcks, 'onSuperseded'>
     /** Times the writes of the records that the replicas receive. */
     writeTimer: SyncTimer
     peers: Peers
@@ -112,7 +115,7 @@ export type MemberParts = Readonly<{
   unsettled(): string[]
   /** Tests the replicas of all nodes. */
   nodeReports(): Promise<StopFacts['reports']>
-  /** Describes the samples that the hive has lost. */
+  /** Describes the samples that the hive has lost or refused. */
   lossWarnings(): string[]
   stop(): void
 }>
@@ -156,6 +159,10 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   holders.noteBacklog(absentPeerMs)
   const hints = new HintSender(deps)
 
+  // Keeps the spooled samples of an earlier run that the hive has given up
+  const refused = new RefusedRecords(deps)
+  deps.acks.onSuperseded((shard, epoch) => refused.noteRefusal(shard, epoch))
+
   // Rebuilds the replicas that could not follow their logs
   for (const shard of deps.outdated) replicas.renew(shard)
 
@@ -182,6 +189,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     () => availability.stop(),
+    () => refused.stop(),
     logDataLoss(deps),
     // Leaves this node's work to others while it has spooled more samples than hints can show to the hive's rules
     checkBacklog({ ...deps, own }),
@@ -219,7 +227,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     },
     unsettled: () => [...lossReports.texts(), ...splitter.progress(), ...unsettledLogs(deps, replicas)],
     nodeReports: () => nodeReports({ membership, own, peers }),
-    lossWarnings: () => lossReports.warnings(),
+    lossWarnings: () => [...lossReports.warnings(), ...refused.warnings()],
     stop() {
       isStopped = true
       for (const part of [replicas, unsentSpools, hints, responder, splitter, autoSplit, repair, lossReports, diskRoom])

@@ -274,6 +274,7 @@ export class MemberStorage implements HivePart {
       hiveLog: this.#hiveLog,
       spool: this.#hiveLog.spool,
       writeTimer: this.#localRecords!.received.writeTimer,
+      acks: this.#acks,
       peers: this.#peers,
       origins: this.#origins,
       hasCrashed: !this.#lastRunEndedCleanly,

@@ -153,5 +153,5 @@ it.each([
   [['a'], 'make sure that a is switched off.'],
   [['a', 'b'], 'make sure that a, b are switched off.'],
 ])('drain --dead of %j says what it costs if they are alive', (names, start) => {
-  expect(aliveWarning(names)).toMatch(new RegExp(`^${start} .*responses will lack them.* six hours`))
+  expect(aliveWarning(names)).toMatch(new RegExp(`^${start} .*responses will lack them.* After six hours`))
 })

@@ -46,7 +46,7 @@ export function aliveWarning(names: readonly string[]): string {
   return [
     `make sure that ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} switched off.`,
     'A node that is only unreachable keeps acknowledging writes, and responses will lack them without any notice.',
-    'They are lost unless it returns within six hours.',
+    'They are lost unless it returns. After six hours, they must be imported from its disk.',
     'It may also keep paging, and `drain --dead` on its side too would split the hive',
   ].join(' ')
 }

@@ -244,11 +244,12 @@ export const operations = {
   >('addHints'),
   /**
    * Writes the samples of those records that the local replica lacks as a block to a directory. The shard need not be
-   * on this node.
+   * on this node. With `ignoresReplica`, it writes all of them, including those that the replica refuses.
    */
-  sealRecords: operation<Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string }>, null>(
-    'sealRecords',
-  ),
+  sealRecords: operation<
+    Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string; ignoresReplica?: boolean }>,
+    null
+  >('sealRecords'),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),
   /** What a shard did with the entries of its records from an offset on; null if it has not applied that record yet. */

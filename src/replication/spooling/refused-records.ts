@@ -1,0 +1,168 @@
+// Keeps the samples of spooled records that replicas refuse because of their publisher.
+//
+// Six hours after a drained node was last heard of, the hive supersedes its last run (departed-writers.ts). If the node
+// starts after all, replicas refuse the records that this run has left in the spool. Their samples were acknowledged,
+// so they are written as foreign blocks before the spool removes them. The operator decides whether to import these,
+// because the deletions since then have not reached them.
+import { retryMs } from '../../../actors/membership/timers.ts'
+import { appendedMsOf } from '../../../protocols/bus/write-batch.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Offset, ShardId } from '../../core/model/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
+import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
+import { operations, type HintedRecord } from '../../storage/shards/shared/operations.ts'
+import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
+import { blockNames } from '../../storage/tsdb/block/directory.ts'
+import { makeBlockForeign } from '../../storage/tsdb/block/foreign.ts'
+import { releaseEpochAgeMs } from '../writing/departed-writers.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import { appenderSequenceOf } from '../writing/log-sequences.ts'
+
+export type RefusedRecordsDependencies = Readonly<{
+  hiveLog: Pick<HiveLog, 'spool' | 'writer'>
+  appender: Readonly<{ publisher: number }>
+  workers: Pick<StorageWorkers, 'request'>
+  disk: Disk
+  clock: Clock
+  logger: Logger
+  dataDirectory: string
+}>
+
+/** The records of one block, whose samples are in memory together. */
+const batchBytesMax = 16 << 20
+/** Below the age of a release's epoch, because clocks may differ. */
+const ageMsMin = releaseEpochAgeMs / 2
+const retryEveryMs = 20 * retryMs
+
+export class RefusedRecords {
+  readonly #deps: RefusedRecordsDependencies
+  /** The shards in which a record was refused. All earlier runs are handled at the first refusal. */
+  readonly #shards = new Set<ShardId>()
+  #writing = Promise.resolve()
+  #isStopped = false
+
+  constructor(deps: RefusedRecordsDependencies) {
+    this.#deps = deps
+    this.#logKept()
+  }
+
+  /** To be called before the spool gets the ack of a record that a newer epoch of this node has superseded. */
+  noteRefusal(shard: ShardId, epoch: number): void {
+    if (this.#shards.has(shard)) return
+    this.#shards.add(shard)
+
+    const { spool } = this.#deps.hiveLog
+    const { first } = spool.unappliedRange(shard)
+    const release = spool.holdRecords(shard)
+    this.#writing = this.#writing.then(async () => {
+      if (await this.#keepUntilDone(shard, first, epoch)) release()
+    })
+  }
+
+  /** Says how to import the blocks, for as long as there are any. */
+  warnings(): string[] {
+    const { disk, dataDirectory } = this.#deps
+    const directory = this.#directory
+    if (!disk.exists(directory) || blockNames(disk, directory).length === 0) return []
+    return [
+      'The hive has refused samples from the spool of this node, as it does if a drained node was away for six hours. ' +
+        `They are kept as blocks. To import them, move all blocks in ${directory} to ${dataDirectory}`,
+    ]
+  }
+
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  get #directory(): string {
+    return `${this.#deps.dataDirectory}/promhive/recovered/spool`
+  }
+
+  #logKept(): void {
+    for (const warning of this.warnings()) this.#deps.logger.warn({}, warning)
+  }
+
+  /** Returns false if this node has stopped first. Its next run sends the records again, and so gets here too. */
+  async #keepUntilDone(shard: ShardId, from: Offset, epoch: number): Promise<boolean> {
+    const { clock, logger } = this.#deps
+    for (let loggedError: string | null = null; !this.#isStopped; await clock.sleep(retryEveryMs)) {
+      try {
+        await this.#keep(shard, from, epoch)
+        return !this.#isStopped
+      } catch (thrown) {
+        const err = messageOf(thrown)
+        if (err !== loggedError && !this.#isStopped)
+          logger.error({ shard, err }, 'Cannot write refused samples as blocks: they stay in the spool')
+        loggedError = err
+      }
+    }
+    return false
+  }
+
+  async #keep(shard: ShardId, from: Offset, epoch: number): Promise<void> {
+    let blocks = 0
+    for await (const batch of this.#batches(shard, from)) {
+      if (this.#isStopped || (blocks === 0 && this.#isRepeatAfterCrash(batch[0]!, epoch))) return
+      blocks += await this.#writeBlock(shard, batch)
+    }
+    if (blocks > 0) this.#logKept()
+  }
+
+  /**
+   * Replicas also refuse records that they have already: those that a run has resent, and not removed before it crashed
+   * too. Then the superseding epoch and the records are recent. After a release, at least one of them is hours old.
+   */
+  #isRepeatAfterCrash({ bytes }: HintedRecord, epoch: number): boolean {
+    return Math.min(epoch * 1000, appendedMsOf(bytes)) > this.#deps.clock.nowMs() - ageMsMin
+  }
+
+  /** The spooled records of earlier runs. Those in a batch follow each other without a gap. */
+  async *#batches(shard: ShardId, from: Offset): AsyncIterable<HintedRecord[]> {
+    const { hiveLog, appender } = this.#deps
+    let batch: HintedRecord[] = []
+    let batchBytes = 0
+    for await (const { publisher, sequence, bytes } of hiveLog.spool.read(shard, from)) {
+      if (publisher === appender.publisher) break
+      const record = { publisher, sequence, bytes }
+      if (batch.length > 0 && (batchBytes >= batchBytesMax || !follows(record, batch.at(-1)!))) {
+        yield batch
+        batch = []
+        batchBytes = 0
+      }
+      batch.push(record)
+      batchBytes += bytes.length
+    }
+    if (batch.length > 0) yield batch
+  }
+
+  /** Returns the number of blocks: 0 if the records have no samples, and otherwise 1. */
+  async #writeBlock(shard: ShardId, batch: readonly HintedRecord[]): Promise<number> {
+    const { hiveLog, workers, disk } = this.#deps
+    const first = batch[0]!
+    const records = [...hiveLog.writer(shard).announcementsFor(first), ...batch]
+    const unfinished = `${this.#directory}.tmp`
+    disk.remove(unfinished)
+    const request = { shard, records, directory: unfinished, ignoresReplica: true }
+    await workers.request(foreignBlocksWorker, operations.sealRecords, request)
+
+    const names = blockNames(disk, unfinished)
+    makeDurableDirectory(disk, this.#directory)
+    for (const name of names) {
+      // The same records give the same name, so a second attempt adds no duplicate
+      const salt = `${shard} ${first.publisher} ${first.sequence}`
+      const ulid = makeBlockForeign(disk, unfinished, name, salt)
+      if (!disk.exists(`${this.#directory}/${ulid}`)) disk.rename(`${unfinished}/${ulid}`, `${this.#directory}/${ulid}`)
+    }
+    disk.syncDirectory(this.#directory)
+    disk.remove(unfinished)
+    return names.length
+  }
+}
+
+/** The records in a gap have gone straight to NATS, and may have announced series. */
+function follows(record: HintedRecord, previous: HintedRecord): boolean {
+  const step = appenderSequenceOf(record.sequence) - appenderSequenceOf(previous.sequence)
+  return record.publisher === previous.publisher && (step === 0 || step === 1)
+}
