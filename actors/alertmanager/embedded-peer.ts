@@ -153,6 +153,10 @@ export class EmbeddedPeer implements Peer {
     return this.#deps.hive?.rejoin?.lastHold ?? null
   }
 
+  get isCutOff(): boolean {
+    return this.#deps.hive?.rejoin?.isCutOff === true
+  }
+
   get rejoinedMs(): number | undefined {
     return this.#lastHold?.startMs
   }
@@ -220,13 +224,12 @@ export class EmbeddedPeer implements Peer {
     this.#hive?.reconnect()
   }
 
-  /** Whether the check after a partition is running, or no node has sent its state since. */
+  /** Whether no node has sent its state since the end of a partition. */
   #awaitsHive(nowMs: number): boolean {
     const hold = this.#lastHold
     if (hold === null || !this.isRejoining || nowMs - hold.startMs >= holdMsMax) return false
     const hive = this.#hive!
-    const hasState = hive.addresses('up').length > 0 || hive.addresses('down').length === 0
-    return this.#deps.hive!.rejoin!.isHolding || !hasState
+    return hive.addresses('up').length === 0 && hive.addresses('down').length > 0
   }
 
   /** Settling ends when all awaited nodes have sent their state, or after `settleMsMax`. */

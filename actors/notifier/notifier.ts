@@ -37,8 +37,6 @@ export type NotifierDependencies<R> = Readonly<{
   tenantLabel?: (() => string) | undefined
   /** Signs requests for AWS. */
   signed: (client: HttpClient, sigv4: SigV4Options) => HttpClient
-  /** Wraps the clients that post alerts. Default: they are used as they are. */
-  guarded?: ((client: HttpClient) => HttpClient) | undefined
   /** The Alertmanager in this process, which gets alerts even if no entry names it; null if there is none. */
   own: Pick<OwnAlertmanager, 'take' | 'listensAt'> | null
 }>
@@ -186,11 +184,6 @@ export class Notifier<R> {
     }
   }
 
-  /** Drops the alerts that wait for separate Alertmanagers. The caller sends their current state instead. */
-  dropQueued(): void {
-    for (const { alertmanagers } of this.#entries.values()) for (const queue of alertmanagers.values()) queue.clear()
-  }
-
   /** For the API: URLs to which alerts are sent, and URLs that relabelling has dropped. */
   alertmanagers(): Readonly<{ active: readonly string[]; dropped: readonly string[] }> {
     const entries = [...this.#entries.values()]
@@ -245,7 +238,7 @@ export class Notifier<R> {
     return new SendQueue({
       runtime,
       url,
-      client: this.#deps.guarded?.(entry.client) ?? entry.client,
+      client: entry.client,
       timeoutMs,
       flags,
       clock,

@@ -80,12 +80,6 @@ export class SendQueue implements SendWork {
     return this.#queue.length > 0
   }
 
-  /** Drops outdated alerts. Unlike `drop`, this loses nothing, and is not counted. */
-  clear(): void {
-    this.#queue.take(Infinity)
-    this.#showLength()
-  }
-
   drop(): void {
     const { metrics, logger, url } = this.#deps
     const count = this.#queue.take(Infinity).length

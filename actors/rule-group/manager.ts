@@ -26,7 +26,6 @@ import {
 } from '../../src/alerting/rules/environment.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/alerting/rules/options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/alerting/rules/querying.ts'
-import { Recheck } from '../../src/alerting/rules/recheck.ts'
 import { addressSteps } from '../../src/alerting/rules/records.ts'
 import { openRules } from '../../src/alerting/rules/rule-state.ts'
 import { RuleMetrics } from '../../src/alerting/rules/rule-metrics.ts'
@@ -251,14 +250,6 @@ export class RuleManager {
     return this.#changes.run(async () => {
       await Promise.all([...Array.from(this.#groups.values(), (group) => this.#stopGroup(group)), ...this.#released])
     })
-  }
-
-  /** Prepares a check of the alerts of all groups, after this node has been cut off since this wall time. */
-  recheck(sinceMs: number): Recheck {
-    const { query, store, clock } = this.#deps
-    const { groups = [], intervalMs = 0 } = this.#options ?? {}
-    const sleep = (delayMs: number): Promise<void> => clock.sleep(delayMs)
-    return new Recheck({ environment: { ...this.#environment, query }, store, sleep, groups, intervalMs }, sinceMs)
   }
 
   /** The groups for the API, sorted by file and name. */

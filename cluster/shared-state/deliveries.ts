@@ -1,5 +1,5 @@
-// Remembers which receivers and separate Alertmanagers a node has reached since it was cut off from the hive. That
-// tells a pulled cable, which may be back at any moment, from dead machines, which are no reason to delay a page.
+// Remembers which receivers a node has reached since it was cut off from the hive. That tells a pulled cable, which may
+// be back at any moment, from dead machines, which are no reason to delay a page.
 
 /** `refused`: the destination took the connection, but not the notification. */
 export type Delivery = 'delivered' | 'refused' | 'unreached'
@@ -25,10 +25,6 @@ export class Deliveries {
   get haveAllSucceeded(): boolean {
     const results = [...this.#results.values()]
     return this.unsent.size === 0 && results.length > 0 && results.every((result) => result === 'delivered')
-  }
-
-  get hasUnreached(): boolean {
-    return this.unsent.size > 0 || this.#results.values().some((result) => result === 'unreached')
   }
 
   /** How long a request waits for a response from the other nodes, once it has its connection. */

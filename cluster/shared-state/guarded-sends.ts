@@ -1,7 +1,7 @@
-// Keeps a node that was cut off (rejoin.ts) from sending outdated alerts at the moment when its network returns.
+// Keeps a node that was cut off (rejoin.ts) from notifying of silenced alerts when its network returns.
 //
 //   connect to the receiver ─▶ try the other nodes ─▶ none responds: send
-//                                                 └─▶ one responds: fail, so that the sender waits for the check
+//                                                 └─▶ one responds: fail, so that the sender waits for the silences
 //
 // Trying them before connecting is not enough. An attempt is nearly always waiting for its connection when a cable is
 // plugged in again, and would be the first thing to get through.
@@ -22,7 +22,7 @@ type GuardedSend<T> = Readonly<{
 }>
 
 const heldError = (): PromhiveError =>
-  asUnsent(new PromhiveError('UNAVAILABLE', 'this node was cut off from the hive, and first checks its alerts'))
+  asUnsent(new PromhiveError('UNAVAILABLE', 'this node was cut off from the hive, and first fetches the silences'))
 
 /** The wait gets extra time. With a short timeout, each attempt would otherwise end in it while the others are dead. */
 function guarded(request: HttpRequest, { beforeSend, waitMsMax }: Guard): HttpRequest {
@@ -39,10 +39,10 @@ export class SendGuard {
   }
 
   http(http: Http): Http {
-    return { client: (options, name) => this.client(http.client(options, name)) }
+    return { client: (options, name) => this.#client(http.client(options, name)) }
   }
 
-  client(client: HttpClient): HttpClient {
+  #client(client: HttpClient): HttpClient {
     return {
       request: (request) =>
         this.#send({
@@ -72,7 +72,6 @@ export class SendGuard {
   async #send<T>({ destination, send, isDelivered }: GuardedSend<T>): Promise<T> {
     const rejoin = this.#rejoin
     const { deliveries, lastHold } = rejoin
-    if (rejoin.isHolding) throw heldError()
     if (deliveries === null) return send()
 
     const startMs = this.#clock.monotonicMs()

@@ -38,7 +38,7 @@ export type GossipHive = Readonly<{
     isTakenOver(node: NodeId): boolean
     sinceHeartbeatMs(node: NodeId): number
   }>
-  /** Interrupts `request` and `serve` while this node is cut off. Default: the exchange resumes at once. */
+  /** Notices the end of a partition. Without it, notifications do not wait for the other nodes' state then. */
   rejoin?: Rejoin
   request: (node: NodeId, request: GossipRequest, timeoutMs: number) => Promise<GossipResponse>
   /** Sets the handler for the requests of other nodes. */

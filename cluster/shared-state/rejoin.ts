@@ -1,18 +1,13 @@
-// Brings a node that was cut off from all others back into the exchange of alerts, silences, records and incidents.
+// Notices that this node was cut off from all others and is back, so that its Alertmanager fetches their silences and
+// notification log before it notifies (actors/alertmanager/embedded-peer.ts).
 //
-//   connected ── no node responds ──▶ cut-off ── a node responds ──▶ checking ── done, or `checkMsMax` ──▶ connected
+//   connected ── no node responds ──▶ cut-off ── a node responds ──▶ connected; notifications are held
 //
-// A node whose cable is pulled finds all targets down. Its alerts are newer than those of the others, and would win
-// against them. So it shares no state while it is cut off, and then first checks its alerts against the samples of the
-// whole hive (src/alerting/rules/recheck.ts). Meanwhile it holds its notifications, unless they were getting through
-// anyway.
-//
-// Adopting the alerts of the other nodes instead would be simpler, but would lose an outage that only this node sees,
-// such as that of a target on loopback. The other nodes have no part in this, so they may run an older release.
+// The node's alerts are not questioned, although a pulled cable makes all targets look down. The hive's samples cannot
+// tell such a false alert from a real one that only this node has seen: recorded sums lack this node's samples, and the
+// first scrapes of a partition have only this node's `up` 0. So it pages, like a server of an HA pair.
 import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import { Cancel, type Cancellation } from '../../src/core/base/cancel.ts'
-import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { every, type Clock } from '../../src/core/ports/clock.ts'
@@ -22,58 +17,37 @@ export type RejoinDependencies = Readonly<{
   membership: Readonly<{ number: NodeId; table: ClusterTable; isPartitioned: boolean; isAlive(node: NodeId): boolean }>
   /** Pings a node over HTTP, and resolves to its uptime. Rejects if it does not respond. */
   requestUptime: (node: NodeId) => Promise<number>
-  /** Whether NATS stores this node's samples. A server without a quorum does not, but still relays heartbeats. */
-  hasLogs: () => boolean
   clock: Clock
   logger: Logger
 }>
 
-/**
- * Checks the alerts of a node that has been cut off since the wall time `sinceMs`. Must end soon after the signal.
- * Resolves to a function that corrects the alerts.
- */
-export type AlertCheck = (sinceMs: number, signal: Cancellation) => Promise<() => void>
-
-/** A time in which notifications wait, first for the check and then for the state of the other nodes. */
+/** A time in which notifications wait for the state of the other nodes. */
 export type NotificationHold = Readonly<{ startMs: number }>
 
-type State =
-  | Readonly<{ kind: 'connected' }>
-  | Readonly<{
-      kind: 'cut-off'
-      /** A wall time just before the last contact. */
-      sinceMs: number
-      deliveries: Deliveries
-      /** Resolves when a node responds. */
-      ended: PromiseWithResolvers<void>
-    }>
-  | Readonly<{ kind: 'checking'; isHolding: boolean }>
+type Partition = Readonly<{
+  deliveries: Deliveries
+  /** Resolves when a node responds. */
+  ended: PromiseWithResolvers<void>
+}>
 
 const pollEveryMs = 1_000
 /** Callers within this time share one round of pings, because a thousand notifications may be due together. */
 const pingsSharedMs = 50
 /** A node is cut off if it gets no heartbeats, and has had no contact by HTTP for this long. */
 const cutOffAfterMs = 2_000
-/** The longest time from the last contact until a node knows that it is cut off. */
-const unnoticedMsMax = 10_000
 /** A node with less uptime was down, and not on the other side of a partition. */
 const startingMs = 15_000
-const checkMsMax = 11_000
-/** How long a check waits for new scrapes, if it has no other samples to compare with. */
-const newScrapesMs = 9_000
-/** With the wait of deliveries.ts before it, and a poll after it, a notification is delayed by at most 15 s. */
-export const holdMsMax = checkMsMax + 1_000
+/** With the wait of deliveries.ts before a hold, and a poll after it, a notification is delayed by at most 15 s. */
+export const holdMsMax = 12_000
 
 export class Rejoin {
   /** The latest hold, on the monotonic clock; null if there has been none. */
   lastHold: NotificationHold | null = null
   readonly #deps: RejoinDependencies
-  #state: State = { kind: 'connected' }
-  #check: AlertCheck = async () => () => {}
+  /** Null while this node is connected. */
+  #partition: Partition | null = null
   /** When another node was last heard of, on the monotonic clock. */
   #contactMs: number
-  /** When NATS was last seen not to store this node's samples, on the wall clock. */
-  #withoutLogsMs = -Infinity
   /** The latest round of pings. */
   #pinging: Readonly<{ startMs: number; done: Promise<unknown> }> | null = null
   readonly #stopPolling: () => void
@@ -84,30 +58,13 @@ export class Rejoin {
     this.#stopPolling = every(deps.clock, pollEveryMs, () => void this.#poll())
   }
 
-  /** Whether this node exchanges state with the others. */
-  get isSharing(): boolean {
-    return this.#state.kind === 'connected'
-  }
-
-  /** Whether notifications must wait for the check. */
-  get isHolding(): boolean {
-    return this.#state.kind === 'checking' && this.#state.isHolding
+  get isCutOff(): boolean {
+    return this.#partition !== null
   }
 
   /** What has become of notifications since this node was cut off; null if it is not. */
   get deliveries(): Deliveries | null {
-    return this.#state.kind === 'cut-off' ? this.#state.deliveries : null
-  }
-
-  /** Sets the check. The rules start later than the exchange of state. */
-  checkWith(check: AlertCheck): void {
-    this.#check = check
-  }
-
-  /** Throws UNAVAILABLE unless this node exchanges state. */
-  requireSharing(): void {
-    if (!this.isSharing)
-      throw new PromhiveError('UNAVAILABLE', 'this node was cut off, and has yet to check its alerts')
+    return this.#partition?.deliveries ?? null
   }
 
   /** To be called when another node asks for an exchange of state. */
@@ -115,13 +72,13 @@ export class Rejoin {
     const { clock, requestUptime } = this.#deps
     this.#contactMs = clock.monotonicMs()
     // In doubt, the node was working all the time
-    if (this.#state.kind === 'cut-off') this.#onResponse(await requestUptime(node).catch(() => Infinity))
+    if (this.isCutOff) this.#onResponse(await requestUptime(node).catch(() => Infinity))
   }
 
   /** Pings the other nodes, and waits until one responds, but at most for `waitMs`. */
   async tryPeers(waitMs: number): Promise<void> {
-    if (this.#state.kind !== 'cut-off' || waitMs === 0) return
-    const { ended } = this.#state
+    if (this.#partition === null || waitMs === 0) return
+    const { ended } = this.#partition
     void this.#pingAll()
     await Promise.race([ended.promise, this.#deps.clock.sleep(waitMs)])
   }
@@ -143,20 +100,13 @@ export class Rejoin {
   }
 
   async #poll(): Promise<void> {
-    const { clock, hasLogs } = this.#deps
-    if (this.#state.kind === 'cut-off' && this.#others.length === 0) this.#state = { kind: 'connected' }
-    if (this.#state.kind === 'checking' || (this.isSharing && !this.#seemsAlone)) return
+    if (this.#others.length === 0) this.#partition = null
+    if (!this.isCutOff && !this.#seemsAlone) return
 
-    if (!hasLogs()) this.#withoutLogsMs = clock.nowMs()
     await this.#pingAll()
-    if (!this.isSharing || clock.monotonicMs() - this.#contactMs < cutOffAfterMs || !this.#seemsAlone) return
-
-    this.#state = {
-      kind: 'cut-off',
-      sinceMs: clock.nowMs() - unnoticedMsMax,
-      deliveries: new Deliveries(),
-      ended: Promise.withResolvers(),
-    }
+    const hasContact = this.#deps.clock.monotonicMs() - this.#contactMs < cutOffAfterMs
+    if (hasContact || !this.#seemsAlone) return
+    this.#partition ??= { deliveries: new Deliveries(), ended: Promise.withResolvers() }
   }
 
   #pingAll(): Promise<unknown> {
@@ -170,44 +120,17 @@ export class Rejoin {
   }
 
   #onResponse(uptimeMs: number): void {
-    this.#contactMs = this.#deps.clock.monotonicMs()
-    if (this.#state.kind !== 'cut-off') return
-
-    const { sinceMs, deliveries, ended } = this.#state
-    // A node that starts knows less than this one, and needs its state at once
-    if (uptimeMs < startingMs) this.#state = { kind: 'connected' }
-    else void this.#runCheck(sinceMs, deliveries)
-    ended.resolve()
-  }
-
-  /**
-   * If the notifications were getting through, the receivers know the alerts already, and the rules will correct them.
-   * The check then only waits until the rules of other nodes can read this node's samples.
-   */
-  async #runCheck(sinceMs: number, deliveries: Deliveries): Promise<void> {
     const { clock, logger } = this.#deps
-    const isHolding = !deliveries.haveAllSucceeded
-    this.#state = { kind: 'checking', isHolding }
-    if (isHolding) {
+    this.#contactMs = clock.monotonicMs()
+    if (this.#partition === null) return
+
+    const { deliveries, ended } = this.#partition
+    this.#partition = null
+    // A node that has just started has no new silences. If notifications were getting through, none are waiting.
+    if (uptimeMs >= startingMs && !deliveries.haveAllSucceeded) {
       this.lastHold = { startMs: clock.monotonicMs() }
-      logger.info({}, 'This node reaches the hive again: notifications wait until it has checked its alerts')
+      logger.info({}, 'This node reaches the hive again: notifications wait until it has fetched the silences')
     }
-
-    const timeout = new Cancel()
-    const timer = clock.after(checkMsMax, () => timeout.cancel())
-    // If this is the one of two machines that runs NATS, its `up` 0 came first, and has displaced the other's samples
-    const hasKeptLogs = this.#withoutLogsMs < sinceMs
-    if (hasKeptLogs && deliveries.hasUnreached) await clock.sleep(newScrapesMs)
-
-    try {
-      const correct = await this.#check(sinceMs, timeout)
-      // The corrections must be made before any state is shared, and must not be held themselves
-      this.#state = { kind: 'connected' }
-      if (isHolding) correct()
-    } catch (thrown) {
-      this.#state = { kind: 'connected' }
-      logger.error({ err: messageOf(thrown) }, 'BUG: cannot check the alerts after a partition')
-    }
-    timer.cancel()
+    ended.resolve()
   }
 }

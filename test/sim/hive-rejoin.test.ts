@@ -2,9 +2,9 @@
 // defaults, and intervals are 15 s.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { equals } from '../../src/core/model/matcher.ts'
-import { QueryService } from '../../src/storage/query/query-service.ts'
-import { Recheck } from '../../src/alerting/rules/recheck.ts'
+import { Peers } from '../../src/replication/peers/peers.ts'
 import { notifiedWithin, started } from '../support/paging/cases.ts'
+import { setCut } from '../support/paging/partitions.ts'
 import { separateAlertmanager, type Site, type SiteOptions } from '../support/paging/site.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
@@ -38,13 +38,6 @@ async function hive(options: Partial<SiteOptions> = {}) {
   return { site, states }
 }
 
-function setCut({ world }: Site, others: readonly string[], isCut: boolean, name = 'a') {
-  for (const other of others) {
-    world.network.setPartitioned(name, other, isCut)
-    world.network.setPartitioned(other, name, isCut)
-  }
-}
-
 const outside = [...remoteHosts, 'pager', `${separateAlertmanager}:9093`]
 
 /** @returns a function that plugs the cable in. NATS reconnects later than HTTP. */
@@ -60,6 +53,10 @@ function unplug(site: Site, reached: readonly string[] = []) {
 }
 
 const alertmanagerOf = ({ world }: Site, name: string) => world.node(name).alertmanager.alertmanager
+function openAtPager({ pages }: Site) {
+  const last = new Map(pages.map(({ alert, status }) => [alert, status]))
+  return [...last.keys()].filter((alert) => last.get(alert) === 'firing').sort()
+}
 const unique = (pages: readonly string[]) => [...new Set(pages)]
 
 it.each([
@@ -69,29 +66,33 @@ it.each([
   { name: 'while an attempt has waited for minutes', seconds: 120, options: { groupIntervalMs: 300_000 } },
   { name: 'with a separate Alertmanager', seconds: 100, options: { isSeparate: true } },
   { name: 'in a hive of two machines', seconds: 60, options: { names: ['a', 'b'] } },
-])('pages only the real outages when a cable returns $name', async ({ seconds, natsDelayMs, options }) => {
-  const { site, states } = await hive(options)
-  const plugIn = unplug(site)
-  Object.assign(states, { h1: 'errors', h2: 'down', localhost: 'errors' })
-  const pages = await site.pagesWithin(seconds)
+])(
+  'pages the real outages when a cable returns $name, and ends the false alerts',
+  async ({ seconds, natsDelayMs, options }) => {
+    const { site, states } = await hive(options)
+    const plugIn = unplug(site)
+    Object.assign(states, { h1: 'errors', h2: 'down', localhost: 'errors' })
+    const pages = await site.pagesWithin(seconds)
 
-  plugIn(natsDelayMs)
-  pages.push(...(await site.pagesWithin(15)))
-  expect(pages).toContain('Errors localhost firing')
-  pages.push(...(await site.pagesWithin(100)))
-  expect(unique(pages).sort()).toEqual(['Down h2 firing', 'Errors h1 firing', 'Errors localhost firing'])
+    plugIn(natsDelayMs)
+    pages.push(...(await site.pagesWithin(15)))
+    expect(pages).toContain('Errors localhost firing')
+    pages.push(...(await site.pagesWithin(100 + (options?.groupIntervalMs ?? 0) / 1000)))
+    expect(pages).not.toContain('Errors localhost resolved')
+    expect(openAtPager(site)).toEqual(['Down h2', 'Errors h0', 'Errors h1', 'Errors localhost'])
 
-  // No incident of a false alert stays open
-  for (const name of site.names)
-    expect(
-      site.world
-        .node(name)
-        .incidents.store.index.active.values()
-        .reduce((sum, { size }) => sum + size, 0),
-    ).toBe(4)
-})
+    // No incident of a false alert stays open
+    for (const name of site.names)
+      expect(
+        site.world
+          .node(name)
+          .incidents.store.index.active.values()
+          .reduce((sum, { size }) => sum + size, 0),
+      ).toBe(4)
+  },
+)
 
-it('does not page again for an outage that has ended during the partition', async () => {
+it('leaves no page open for an outage that has ended during the partition', async () => {
   const { site, states } = await hive()
   states['h1'] = 'down'
   expect(await site.pagesWithin(60)).toEqual(['Down h1 firing'])
@@ -100,7 +101,39 @@ it('does not page again for an outage that has ended during the partition', asyn
   delete states['h1']
   expect(await site.pagesWithin(100)).toEqual(['Down h1 resolved'])
   plugIn()
-  expect(await site.pagesWithin(120)).toEqual([])
+  await site.pagesWithin(120)
+  expect(openAtPager(site)).toEqual(['Errors h0'])
+})
+
+it.each([
+  { name: 'is being retried', overS: 60 },
+  { name: 'has begun to wait for a connection', overS: 1 },
+])('pages and then resolves an event on loopback that is over at the return, if it $name', async ({ overS }) => {
+  const { site, states } = await hive({ groupIntervalMs: 300_000 })
+  const plugIn = unplug(site)
+  states['localhost'] = 'errors'
+  await site.pagesWithin(60)
+  delete states['localhost']
+  await site.pagesWithin(30 + overS)
+
+  plugIn()
+  const ofEvent = (pages: string[]) => unique(pages.filter((page) => page.startsWith('Errors localhost')))
+  expect(ofEvent(await site.pagesWithin(90))).toEqual(['Errors localhost firing'])
+  expect(ofEvent(await site.pagesWithin(330))).toEqual(['Errors localhost resolved'])
+})
+
+it('resolves no alert of the majority that only `keep_firing_for` keeps', async () => {
+  const kept = { name: 'kept', rules: [{ alert: 'Kept', expr: 'up == 0', keep_firing_for: '10m' }] }
+  const { site, states } = await hive({ rules: { '/rules.yml': [groups[1], kept] } })
+  const plugIn = unplug(site)
+  await site.pagesWithin(10)
+  states['h1'] = 'down'
+  expect(await site.pagesWithin(45)).toContain('Kept h1 firing')
+  delete states['h1']
+  await site.pagesWithin(30)
+
+  plugIn()
+  expect(await site.pagesWithin(500)).not.toContain('Kept h1 resolved')
 })
 
 it('holds a first attempt that is due just after the return, and obeys a silence from the other side', async () => {
@@ -128,11 +161,11 @@ it('holds a first attempt that is due just after the return, and obeys a silence
   const group = groupOf('localhost')
   await site.pagesWithin((alertmanagerOf(site, 'a').untilDueMs(group) - 10) / 1000)
   plugIn()
-  expect(await site.pagesWithin(120)).toEqual([])
+  expect(await site.pagesWithin(120)).not.toContain('Errors localhost firing')
   expect(decisions.ofGroup(group.key).map(({ kind }) => kind)).toContain('silenced')
 })
 
-it('pages for its own outage behind a recorded sum after the next evaluation, without waiting for `for` again', async () => {
+it('pages for its own outage behind a recorded sum, without waiting for `for` again', async () => {
   const rules = [
     { record: 'some:errors:sum', expr: 'sum(errors{instance!="h0:80"})' },
     { alert: 'Summed', expr: 'some:errors:sum > 0', for: '1m' },
@@ -143,17 +176,20 @@ it('pages for its own outage behind a recorded sum after the next evaluation, wi
   expect(await site.pagesWithin(130)).toEqual([])
 
   plugIn()
-  expect(unique(await site.pagesWithin(35))).toEqual(['Errors localhost firing', 'Summed firing'])
-  expect(await site.pagesWithin(60)).toEqual([])
+  expect(await site.pagesWithin(35)).toEqual(expect.arrayContaining(['Errors localhost firing', 'Summed firing']))
+  expect(await site.pagesWithin(60)).not.toContain('Summed resolved')
 })
 
-it('pages within 15 s if the check gets no result, and shows the hold', async () => {
+it('pages within 15 s if no node sends its state, and shows the hold', async () => {
   const { site, states } = await hive()
   const plugIn = unplug(site)
   states['localhost'] = 'errors'
   expect(await site.pagesWithin(60)).toEqual([])
 
-  const hanging = vi.spyOn(QueryService.prototype, 'ruleQuery').mockReturnValue(new Promise(() => {}))
+  const { request } = Peers.prototype
+  const hanging = vi.spyOn(Peers.prototype, 'request').mockImplementation(function (node, message, ...rest) {
+    return message.kind === 'gossip' ? new Promise(() => {}) : request.call(this, node, message, ...rest)
+  })
   onTestFinished(() => hanging.mockRestore())
   plugIn()
   expect(await site.pagesWithin(8)).toEqual([])
@@ -180,7 +216,7 @@ it('pages at once while it reaches the pager but no node, and that page is not r
   expect(await site.pagesWithin(120)).toEqual([])
 })
 
-it('pages for no healthy target if the one of two machines that has NATS is unplugged', async () => {
+it('pages its own outage if the one of two machines that has NATS is unplugged', async () => {
   const { site, states } = await hive({ names: ['a', 'b'], intervalMs: 5_000 })
   setCut(site, ['b', ...outside], true)
   site.world.nats.setCutOff('b', true)
@@ -189,28 +225,9 @@ it('pages for no healthy target if the one of two machines that has NATS is unpl
 
   setCut(site, ['b', ...outside], false)
   site.world.nats.setCutOff('b', false)
-  expect(unique(await site.pagesWithin(15))).toEqual(['Errors localhost firing'])
-  expect(await site.pagesWithin(120)).toEqual([])
-})
-
-it('gives a separate Alertmanager the first alert of a rule that begins to fire during the check', async () => {
-  const names = ['A', 'B', 'C', 'D', 'E', 'F']
-  const atOnce = names.map((name) => ({ name, rules: [{ alert: name, expr: 'errors{instance="h1:80"} > 0' }] }))
-  const { site, states } = await hive({
-    isSeparate: true,
-    intervalMs: 3_000,
-    rules: { '/rules.yml': [groups[1], ...atOnce] },
-  })
-  const plugIn = unplug(site)
-  await site.pagesWithin(30)
-
-  const untilTimeout = (signal) => new Promise<void>((resolve) => signal.addEventListener('abort', resolve))
-  const slowCheck = vi.spyOn(Recheck.prototype, 'run').mockImplementation(untilTimeout)
-  onTestFinished(() => slowCheck.mockRestore())
-  plugIn(0)
-  await site.pagesWithin(5)
-  states['h1'] = 'errors'
-  expect(await site.pagesWithin(20)).toEqual(expect.arrayContaining(names.map((name) => `${name} h1 firing`)))
+  expect(await site.pagesWithin(15)).toContain('Errors localhost firing')
+  await site.pagesWithin(120)
+  expect(openAtPager(site)).toEqual(['Errors h0', 'Errors localhost'])
 })
 
 it('pages without any other node after the pager was down, although its timeout is short', async () => {

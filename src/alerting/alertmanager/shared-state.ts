@@ -107,6 +107,8 @@ export interface Peer {
   readonly sharesAlerts?: boolean
   /** While the server's rules may still confirm the stored alerts: when it started, or resumed after a freeze. */
   readonly resumedMs?: number | undefined
+  /** Whether this node reaches no other node of its hive. */
+  readonly isCutOff?: boolean
   /**
    * Changes whenever this node returns to its hive after a partition. What was due before must then be decided again,
    * once the peer has settled.

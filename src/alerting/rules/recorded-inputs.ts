@@ -61,13 +61,6 @@ export function incompleteInput(
   return found
 }
 
-/** Whether a rule selects, by its name, a metric that a rule of these groups records. */
-export function readsRecorded(rule: Rule, groups: readonly RuleGroup[], features: PromqlFeatures): boolean {
-  const selectors = selectorsByName(rule.query, features)
-  const isRead = (metric: string): boolean => selectors.some((one) => maySelect(one, metric, []))
-  return groups.some(({ rules }) => rules.some(({ kind, name }) => kind === 'record' && isRead(name)))
-}
-
 /** A selector that names no metric is left out, because it would depend on all recording rules. */
 function selectorsByName(query: string, features: PromqlFeatures): (readonly CompiledMatcher[])[] {
   return selectorsOf(readExpression(query, features).expr)

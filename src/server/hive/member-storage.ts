@@ -112,11 +112,7 @@ export class MemberStorage implements HivePart {
     )
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
-    this.#rejoin = new Rejoin({
-      ...deps,
-      requestUptime: (node) => this.#peers.requestUptime(node),
-      hasLogs: () => !membership.isPartitioned && !this.#logStatus.isUnresponsive,
-    })
+    this.#rejoin = new Rejoin({ ...deps, requestUptime: (node) => this.#peers.requestUptime(node) })
     this.held = shardsToOpen(deps)
     this.recovery = new ReplicaRecovery({
       ...deps,
@@ -419,14 +415,10 @@ export class MemberStorage implements HivePart {
     return {
       membership: this.#deps.membership,
       rejoin: this.#rejoin,
-      request: async (node, request, timeoutMs) => {
-        this.#rejoin.requireSharing()
-        return this.requestPeer(node, { ...request, kind }, timeoutMs)
-      },
+      request: (node, request, timeoutMs) => this.requestPeer(node, { ...request, kind }, timeoutMs),
       serve: (handler) =>
         void (this.#gossipHandlers[kind] = async (request) => {
           await this.#rejoin.onExchangeRequest(request.from)
-          this.#rejoin.requireSharing()
           return handler(request)
         }),
     }

@@ -33,7 +33,6 @@ import type { QueryLog } from '../../storage/query/query-log.ts'
 import { QueryService } from '../../storage/query/query-service.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
-import { SendGuard } from '../../../cluster/shared-state/guarded-sends.ts'
 import { warmUpAt, type ScrapeIntervals } from '../../alerting/rules/warm-up.ts'
 import type { RuleStore } from '../../alerting/rules/environment.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
@@ -177,8 +176,6 @@ export function createQueries(
 
 export function createNotifier({ settings: { flags }, ports, runtime }: RoleContext): Notifier<RelabelRule> {
   const { clock, http, metrics, logger } = ports
-  const rejoin = ports.hive?.gossip.rejoin
-  const guard = rejoin && new SendGuard(rejoin, clock)
   return new Notifier<RelabelRule>({
     clock,
     metrics,
@@ -197,7 +194,6 @@ export function createNotifier({ settings: { flags }, ports, runtime }: RoleCont
     },
     userAgent,
     signed: (client, sigv4) => awsClient(client, sigv4, http, ports, userAgent),
-    guarded: guard && ((client) => guard.client(client)),
     own: ports.ownAlertmanager,
   })
 }

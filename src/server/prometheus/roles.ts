@@ -132,14 +132,6 @@ export class Roles {
       ports.incidents.ruleSlots = () => (hiveSupports(hive, 'ruleRecords') ? slots : null)
 
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
-    hive?.gossip.rejoin?.checkWith(async (sinceMs, signal) => {
-      const recheck = this.#rules.recheck(sinceMs)
-      await recheck.run(signal)
-      return () => {
-        this.#notifier.dropQueued()
-        recheck.correct()
-      }
-    })
     this.#scrapes = createScrapes(context, this.#pauses, (isStored) => store.noteScrape(isStored))
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
     this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) =>

@@ -4,8 +4,10 @@ import { values } from '../../../src/simulation/chaos/node-api.ts'
 import { until } from '../processes.ts'
 import { ports, untilReady } from './deployment.ts'
 import { repairAll, type Machine, type Repair } from './machine.ts'
+import type { Pager } from './pager.ts'
+import { remaining } from './recovery.ts'
 import type { Site } from './site.ts'
-import { heartbeat, localInstance, recordedSeries } from './workload.ts'
+import { localEvent, recordedSeries } from './workload.ts'
 
 export type MachineEvent = Readonly<{
   name: string
@@ -92,35 +94,34 @@ export const isUnplugged = (number: number): MachineEvent => ({
 })
 
 /**
- * For sites with `hasLocalTarget`. The first machine brings back false alerts for all targets and false resolutions,
- * and one real alert that only it can see. Unlike the pair, the hive must page only for that one.
+ * For sites with `hasLocalTarget`. The first machine brings back false alerts for all targets, and real alerts of each
+ * kind of rule that only it can see. The hive must page each real one, and resolve none that the pair leaves firing.
  */
 export const cableReturns: MachineEvent = {
   name: 'the cable of m1 returns',
   blindsAServer: true,
   lastsMs: 45_000,
-  async begin({ machines, targets }) {
+  async begin({ machines, targets, pagers }) {
     const plugIn = await machines[0].unplug()
     targets.outages.add('continuing')
-    return plugIn
-  },
-  checkAfter(site, { startMs, repairMs }) {
-    const { hive } = site.pagers
-    const real = site.realAlerts()
-    const local = `Continuing ${localInstance}`
-    // The other machines report the exporter of one that is unreachable for a minute as down
-    const expected = [heartbeat, `Down ${localInstance}`]
-
-    const problems: string[] = []
-    for (const { atMs, alert, status } of hive.pages) {
-      if (atMs < startMs || expected.includes(alert)) continue
-      const isFalse = real.has(alert) ? status === 'resolved' : status === 'firing' && atMs >= repairMs
-      if (isFalse) problems.push(`${alert} was falsely ${status}`)
+    return async () => {
+      await plugIn()
+      // The pause between two attempts to notify grows to a minute and a half
+      await remaining(() => (pagers.hive.firing().has(localEvent) ? [] : ['no page']), 100_000)
     }
-    // The hold of 15 s adds to the pause between two attempts
-    const delayMs = hive.delayMs(local, 'firing', repairMs)
-    if (delayMs > 20_000) problems.push(`${local} has paged ${Math.round(delayMs / 1000)} s after the return`)
-    return problems
+  },
+  checkAfter(site, { startMs }) {
+    const { hive, pair } = site.pagers
+    const continuing = site.alertsOf('continuing')
+    const isResolvedAt = ({ pages }: Pager, alert: string): boolean =>
+      pages.some((page) => page.alert === alert && page.status === 'resolved' && page.atMs >= startMs)
+
+    const unpaged = [...continuing, localEvent].filter((alert) => hive.delayMs(alert, 'firing', startMs) === Infinity)
+    const resolved = [...site.realAlerts()].filter((alert) => isResolvedAt(hive, alert) && !isResolvedAt(pair, alert))
+    return [
+      ...unpaged.map((alert) => `${alert} has not paged`),
+      ...resolved.map((alert) => `${alert} was falsely resolved`),
+    ]
   },
 }
 

@@ -5,6 +5,7 @@ import { ports } from './deployment.ts'
 import type { Machine } from './machine.ts'
 import type { Pager } from './pager.ts'
 import type { Site } from './site.ts'
+import { localEvent } from './workload.ts'
 
 /** Newer samples may still be on their way. */
 const inFlightMs = 10_000
@@ -33,8 +34,10 @@ export async function checkSettled(machines: readonly Machine[]): Promise<string
 /** The real alerts are firing, and no others. */
 export function checkPager(site: Site, pager: Pager): string[] {
   const real = site.realAlerts()
+  // The resolution of the event waits for the long `group_interval` of its route
+  const firing = pager.firing().difference(new Set([localEvent]))
   return Array.from(
-    real.symmetricDifference(pager.firing()),
+    real.symmetricDifference(firing),
     (alert) => `${alert} is ${real.has(alert) ? 'not' : 'still'} firing`,
   )
 }

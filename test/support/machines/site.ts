@@ -101,7 +101,7 @@ export class Site {
     if (hasSender) this.sender = new Sender(targets, this.machines)
 
     const common = prometheusFile(this.targetsAddress, { hasLocalTarget })
-    this.#write('rules.yml', ruleFile(hasSender))
+    this.#write('rules.yml', ruleFile(hasSender, hasLocalTarget))
 
     for (const [i, machine] of hasLocalTarget ? this.machines.entries() : [])
       await lan.serveLocally(machine, localPort, targets.localListener({ isFirst: i === 0 }))

@@ -12,6 +12,21 @@ export type Outage = (typeof outages)[number] | 'continuing'
 export const localPort = 9100
 export const localInstance = `localhost:${localPort}`
 
+/**
+ * The rules that see the continuing outage on loopback, one of each kind. `Killed` fires once and is soon over, so only
+ * a notification that is retried can deliver it.
+ */
+const localRules = [
+  { alert: 'LocalFor', expr: 'local_errors > 0', for: '10s' },
+  { alert: 'LocalKept', expr: 'local_errors > 0', keep_firing_for: '10s' },
+  { alert: 'LocalAbsent', expr: `absent(local_works{instance="${localInstance}"})`, for: '20s' },
+  { record: 'instance:local_errors:sum', expr: 'sum by (instance) (local_errors)' },
+  { alert: 'LocalRecorded', expr: 'instance:local_errors:sum > 0' },
+  { alert: 'LocalJoined', expr: 'local_errors > on (instance) local_errors_allowed' },
+  { alert: 'Killed', expr: 'increase(local_kills_total[15s]) > 0' },
+]
+export const localEvent = `Killed ${localInstance}`
+
 export const heartbeat = 'Heartbeat'
 /** Its value differs between the sides of a partition, because each scrape raises it. */
 export const recordedSeries = 'job:requests:sum'
@@ -39,7 +54,9 @@ export class Targets {
   localListener({ isFirst }: Readonly<{ isFirst: boolean }>): RequestListener {
     return (_, response) => {
       response.setHeader('Content-Type', 'text/plain; version=0.0.4')
-      response.end(isFirst ? this.#continuingErrors : '')
+      const isFailing = isFirst && this.outages.has('continuing')
+      const state = isFailing ? `${this.#continuingErrors}local_errors 1` : 'local_works 1'
+      response.end(`${state}\nlocal_errors_allowed 0\nlocal_kills_total ${Number(isFailing)}\n`)
     }
   }
 
@@ -52,7 +69,10 @@ export const alertName = ({ alertname, outage, instance }: Readonly<Record<strin
   [alertname, outage, instance].filter(Boolean).join(' ')
 
 export function alertsOf(outage: Outage, hasSender: boolean): string[] {
-  if (outage === 'continuing') return [applications[0], localInstance].map((instance) => `Continuing ${instance}`)
+  if (outage === 'continuing') {
+    const local = ['Continuing', 'LocalFor', 'LocalKept', 'LocalAbsent', 'LocalRecorded', 'LocalJoined']
+    return [`Continuing ${applications[0]}`, ...local.map((name) => `${name} ${localInstance}`)]
+  }
   return [
     ...applications.map((instance) => `Plain ${outage} ${instance}`),
     `Summed ${outage}`,
@@ -62,7 +82,7 @@ export function alertsOf(outage: Outage, hasSender: boolean): string[] {
   ]
 }
 
-export function ruleFile(hasSender: boolean): object {
+export function ruleFile(hasSender: boolean, hasLocalTarget: boolean): object {
   const groups = {
     plain: [{ alert: 'Plain', expr: 'errors > 0' }],
     summed: [{ alert: 'Summed', expr: 'sum by (outage) (errors) > 0' }],
@@ -76,6 +96,7 @@ export function ruleFile(hasSender: boolean): object {
       { alert: 'Continuing', expr: 'continuing_errors > 0' },
     ],
     heartbeat: [{ alert: heartbeat, expr: 'vector(1)' }],
+    ...(hasLocalTarget && { local: localRules }),
     // With these short ranges, a side that the sender does not reach soon ends a real alert and begins a false one
     ...(hasSender && {
       pushed: [
@@ -110,7 +131,10 @@ export function alertmanagerFile(pagerAddress: string): object {
       group_by: ['...'],
       group_wait: '1s',
       group_interval: '5s',
-      routes: [{ matchers: [`alertname=${heartbeat}`], repeat_interval: '5s' }],
+      routes: [
+        { matchers: [`alertname=${heartbeat}`], repeat_interval: '5s' },
+        { matchers: ['alertname=Killed'], group_interval: '5m' },
+      ],
     },
     receivers: [{ name: 'pager', webhook_configs: [{ url: `http://${pagerAddress}/` }] }],
   }

@@ -9,7 +9,7 @@ export type DecisionKind =
   | 'sent'
   /** The receiver was already notified, by this peer or another. */
   | 'deduplicated'
-  /** It is unknown whether the alerts still fire: no sender confirms them, or this node was cut off. */
+  /** No sender confirms that the alerts still fire, or this node was cut off and has yet to fetch the silences. */
   | 'held'
   | 'silenced'
   | 'inhibited'

@@ -42,7 +42,15 @@ export type PipelineDependencies = Readonly<{
   log: NotificationLog
   peer: Pick<
     Peer,
-    'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members' | 'resumedMs' | 'rejoinedMs' | 'isRejoining'
+    | 'position'
+    | 'turns'
+    | 'sharesAlerts'
+    | 'settled'
+    | 'members'
+    | 'resumedMs'
+    | 'isCutOff'
+    | 'rejoinedMs'
+    | 'isRejoining'
   >
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number
@@ -62,7 +70,7 @@ export type PipelineDependencies = Readonly<{
 }>
 
 /** The reason of the decision `held` while `peer.isRejoining`. */
-export const rejoiningReason = 'this node was cut off, and first checks its alerts against the hive'
+export const rejoiningReason = "this node was cut off, and first fetches the hive's silences"
 
 /** How long this peer leaves a notification to the peers before it. */
 export function turnMs({ peer, peerTimeoutMs }: PipelineDependencies): number {

@@ -70,13 +70,15 @@ export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigU
   ).sort()
 }
 
+/** @param endedDue alerts that replace the group's, by the key of their identity (due-alerts.ts). */
 export function snapshotOf(
   group: AlertGroup,
   { inhibitor, intervals, silences, sendsSilencedResolved = false }: Muting,
   nowMs: number,
   monotonicMs: number,
+  endedDue?: ReadonlyMap<string, Alert>,
 ): GroupSnapshot {
-  const alerts = [...group.alerts()].sort(compareAlerts)
+  const alerts = Array.from(group.alerts(), (alert) => endedDue?.get(alert.identity.key) ?? alert).sort(compareAlerts)
   const inhibited: { alert: AlertIdentity; by: Inhibition }[] = []
   const silenced: { alert: AlertIdentity; by: readonly string[] }[] = []
   const muted: AlertIdentity[] = []

@@ -19,6 +19,7 @@ import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../event
 import type { Receiver } from '../notification.ts'
 import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
+import { DueAlerts } from './due-alerts.ts'
 import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 import { rejoiningReason, turnMs, type PipelineDependencies } from './dependencies.ts'
@@ -114,11 +115,13 @@ export class Pipeline {
   }
 
   async #flush(group: AlertGroup): Promise<void> {
-    const { peer, decisions, events } = this.#deps
+    const { clock, peer, decisions, events } = this.#deps
     group.flushes++
+    let due: DueAlerts | undefined
     if (peer.isRejoining === true) {
+      due = new DueAlerts(group, peer, clock.nowMs())
       const identities = Array.from(group.alerts(), ({ identity }) => identity)
-      decisions.note(group.key, 'held', this.#deps.clock.nowMs(), identities, rejoiningReason)
+      decisions.note(group.key, 'held', clock.nowMs(), identities, rejoiningReason)
     }
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
@@ -130,7 +133,8 @@ export class Pipeline {
       if (this.#ending.isLeaving) return
     }
 
-    const first = this.#snapshot(group)
+    due ??= new DueAlerts(group, peer, clock.nowMs())
+    const first = this.#snapshot(group, due)
     this.#reportSuppressed(first)
     this.#deps.incidents?.suppressed(group, first)
 
@@ -152,11 +156,11 @@ export class Pipeline {
       // A changed key means that another peer has notified meanwhile. The log does not show that under the new key,
       // so continuing could send a duplicate.
       if (group.key !== key) return
-      second = this.#snapshot(group)
+      second = this.#snapshot(group, due)
     }
 
     const hasNothingToSend = !mayNotify(first) || !mayNotify(second)
-    const snapshotAgain = (): GroupSnapshot => this.#snapshot(group)
+    const snapshotAgain = (): GroupSnapshot => this.#snapshot(group, due)
     const outcomes = hasNothingToSend
       ? []
       : await Promise.all(
@@ -263,9 +267,10 @@ export class Pipeline {
   }
 
   /** Takes a snapshot of the group, and records which alerts are muted and why. */
-  #snapshot(group: AlertGroup): GroupSnapshot {
+  #snapshot(group: AlertGroup, due: DueAlerts): GroupSnapshot {
     const { clock, decisions } = this.#deps
-    const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
+    const nowMs = clock.nowMs()
+    const snapshot = snapshotOf(group, this.#options, nowMs, clock.monotonicMs(), due.endedAt(nowMs))
     const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
       for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {
         decisions.note(
