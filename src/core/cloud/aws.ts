@@ -45,6 +45,8 @@ export class AwsAccount {
   #region = ''
   /** A profile whose region comes before that of the default profile. */
   #regionProfile = ''
+  /** Whether `AWS_USE_FIPS_ENDPOINT` and its key in a profile apply. */
+  #followsFipsSetting = true
   readonly #session: Renewal<Session>
 
   constructor(access: Access, ports: AwsPorts) {
@@ -54,12 +56,22 @@ export class AwsAccount {
   }
 
   /**
-   * The account of a `sigv4` section. As in Prometheus, its profile also gives the region, which that of a discovery
+   * The account of an SNS receiver. As in Alertmanager, its profile also gives the region, which that of a discovery
    * section does not.
    */
-  static forSigning(access: Access, ports: AwsPorts): AwsAccount {
+  static forSns(access: Access, ports: AwsPorts): AwsAccount {
     const account = new AwsAccount(access, ports)
     account.#regionProfile = access.profile
+    return account
+  }
+
+  /**
+   * The account that signs remote write and alerts. It differs from that of SNS in one respect: as in Prometheus, only
+   * `use_fips_sts_endpoint` selects the FIPS host of STS, which most regions lack.
+   */
+  static forSigning(access: Access, ports: AwsPorts): AwsAccount {
+    const account = AwsAccount.forSns(access, ports)
+    account.#followsFipsSetting = false
     return account
   }
 
@@ -124,7 +136,9 @@ export class AwsAccount {
     const named = this.#env(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) || this.#env('AWS_ENDPOINT_URL')
     if (named !== '' && this.#env('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS').toLowerCase() !== 'true') return named
 
-    const isFips = (service === 'sts' && this.#access.useFipsStsEndpoint === true) || this.#isOn('use_fips_endpoint')
+    const isFips =
+      (service === 'sts' && this.#access.useFipsStsEndpoint === true) ||
+      (this.#followsFipsSetting && this.#isOn('use_fips_endpoint'))
     return `https://${awsHost(service, this.#region, { isFips, isDualStack: this.#isOn('use_dualstack_endpoint') })}`
   }
 

@@ -209,6 +209,21 @@ it.each([
 })
 
 it.each([
+  ['forSigning', false, fips, 'sts'],
+  ['forSigning', false, { AWS_CONFIG_FILE: variantsFile }, 'sts'],
+  ['forSigning', true, {}, 'sts-fips'],
+  ['forSns', false, fips, 'sts-fips'],
+] as const)(
+  '%s with use_fips_sts_endpoint %s and %j logs in at %s',
+  async (use, useFipsStsEndpoint, environment, name) => {
+    const { ports, clock } = discoveryBench()
+    const account = AwsAccount[use]({ ...section, region: 'us-east-1', useFipsStsEndpoint }, { ...ports, environment })
+    const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+    expect(await account.serviceUrl(api, 'sts')).toBe(`https://${name}.us-east-1.amazonaws.com`)
+  },
+)
+
+it.each([
   [{ AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE: 'IPv6' }, '[fd00:ec2::254]'],
   [{ AWS_CONFIG_FILE: variantsFile }, '[fd00:ec2::254]'],
   [{ AWS_CONFIG_FILE: variantsFile, AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://metadata:81/' }, 'metadata:81'],

@@ -100,7 +100,7 @@ function validAttributes(options: SnsOptions, texts: Texts): Attribute[] {
 }
 
 function open(options: SnsOptions, { client, clock, files, environment }: IntegrationDependencies): Send {
-  const account = AwsAccount.forSigning(toSigV4Options(options.sigv4), { clock, disk: files, environment })
+  const account = AwsAccount.forSns(toSigV4Options(options.sigv4), { clock, disk: files, environment })
 
   return async ({ notification, texts, plain, signal }) => {
     const endpoint = texts.required(options.api_url)
