@@ -17,7 +17,7 @@ import {
 import { formatFloatG, parseGoFloat } from '../../src/core/model/number-text.ts'
 import { plainReading, readTextEntries, sortedLabels } from './entries.ts'
 import { nameText, seriesText } from './metric-format.ts'
-import { escapeName, type NameEscaping } from './names.ts'
+import { exposedName, type NameEscaping } from './names.ts'
 import { broken, messageEnd, readMetricMessage, skip, text, uvarint, type MetricMessage } from './protobuf-messages.ts'
 import { checkText } from './text-strict.ts'
 import { putText } from './text-writer.ts'
@@ -386,16 +386,15 @@ function moveDelimited(out: ByteWriter, message: ByteWriter): void {
 export function escapeFamily(family: PushedFamily, escaping: NameEscaping): PushedFamily {
   if (escaping === 'allow-utf-8') return family
   const metrics = family.metrics.map((metric) => {
-    // Only `dots` changes legacy names: it doubles their underscores
-    if (escaping !== 'dots' && metric.labels.every((text, i) => i % 2 === 1 || isLegacyLabelName(text))) return metric
+    if (metric.labels.every((text, i) => i % 2 === 1 || isLegacyLabelName(text))) return metric
     const byName = new Map<string, string>()
     for (let i = 0; i < metric.labels.length; i += 2) {
-      const name = escapeName(metric.labels[i]!, escaping)
+      const name = exposedName(metric.labels[i]!, escaping)
       if (!byName.has(name) || name === metric.labels[i]) byName.set(name, metric.labels[i + 1]!)
     }
     return { ...metric, labels: sortedLabels([...byName].flat()) }
   })
-  return { ...family, name: escapeName(family.name, escaping), metrics }
+  return { ...family, name: exposedName(family.name, escaping), metrics }
 }
 
 /** Writes the text format, which shows only the sum and count of native histograms. */

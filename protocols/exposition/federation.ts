@@ -21,7 +21,7 @@ import {
 import { ProtoWriter } from '../remote/protobuf.ts'
 import { ProtoSampleWriter, TextSampleWriter } from './federated-samples.ts'
 import { type MetricFormat, nameText } from './metric-format.ts'
-import { escapeName, type NameEscaping } from './names.ts'
+import { exposedName, type NameEscaping } from './names.ts'
 
 /** `external`: labels that are added to the series that lack them. */
 export type FederationFormat = Pick<MetricFormat, 'kind' | 'escaping'> & Readonly<{ external: Labels }>
@@ -80,7 +80,7 @@ export function* federationPartSteps(
 
   let written = 0
   for (const name of [...seriesByName.keys()].sort(compareText)) {
-    const escaped = escapeName(name, format.escaping)
+    const escaped = exposedName(name, format.escaping)
     let type: FamilyType = 'untyped'
     for (const i of seriesByName.get(name)!) {
       const histogram = histograms?.[i] ?? null
@@ -137,7 +137,7 @@ class ExposedLabels {
   #escaped(name: string): string {
     let escaped = this.#escapedNames.get(name)
     if (escaped === undefined) {
-      escaped = escapeName(name, this.#escaping)
+      escaped = exposedName(name, this.#escaping)
       this.#escapedNames.set(name, escaped)
       this.#hasChangedName ||= escaped !== name
     }
@@ -194,7 +194,7 @@ const protoTypes = { untyped: 3, histogram: 4, gaugehistogram: 5 } as const
 
 function writeHeader(out: ProtoWriter, family: readonly Run[], { kind, escaping }: FederationFormat): void {
   const { type } = family[0]!
-  const name = escapeName(family[0]!.name, escaping)
+  const name = exposedName(family[0]!.name, escaping)
   if (kind === 'text')
     return out.raw(utf8Bytes(`# TYPE ${nameText(name)} ${type === 'gaugehistogram' ? 'histogram' : type}\n`))
 

@@ -20,6 +20,10 @@ export function escapeName(name: string, scheme: NameEscaping): string {
   return out
 }
 
+/** The name in an exposition. As in Go's encoders, a legacy name stays as it is, even with `dots`. */
+export const exposedName = (name: string, scheme: NameEscaping): string =>
+  isLegacyMetricName(name) ? name : escapeName(name, scheme)
+
 /** Reverses escapeName if the scheme allows it. Returns the name itself if it is not a valid escape. */
 export function unescapeName(name: string, scheme: NameEscaping): string {
   if (scheme === 'dots') return name.replaceAll('_dot_', '.').replaceAll('__', '_')

@@ -381,6 +381,7 @@ describe('federation', () => {
     expect(text('')).toContain('# TYPE http_status untyped\nhttp_status{job=')
     expect(text('text/plain;escaping=values')).toContain('U__http_2e_status{job=')
     expect(text('text/plain;escaping=dots')).toContain('http_dot_status{job=')
+    expect(text('text/plain;escaping=dots')).toContain('classic_sum{instance=')
     expect(nameless.length).toBe(4)
   })
 

@@ -277,6 +277,7 @@ it("does not let an escaped label replace the tenant's", () => {
   const store = newStore()
   push(store, 'job/a/tenant_id/shop', 'm{"tenant.id"="bank"} 1\n')
   expect(escapeFamily(store.gather()[0], 'underscores').metrics[0].labels.slice(-2)).toEqual(['tenant_id', 'shop'])
+  expect(escapeFamily(store.gather()[0], 'dots').metrics[0].labels.slice(-2)).toEqual(['tenant_id', 'shop'])
 })
 
 it('refuses a native histogram that would fail every scrape', () => {
