@@ -1,5 +1,6 @@
 // The response of /api/promhive/changes: the series that behaved differently in a range than before it. The web
 // application and the command line describe them with the same words.
+import { farthestFrom, levelStepOf, medianOf } from './level-step.ts'
 
 export const changesApi = 'api/promhive/changes'
 
@@ -17,18 +18,24 @@ export type SeriesChange = Readonly<{
   during: number | null
   /**
    * What was compared: the value of a gauge, or the rate of a counter per second. For a histogram or summary, it is the
-   * mean of the observations or their number per second.
+   * mean of the observations, their number per second, or the tail: their share above `bound`.
    */
-  quantity: 'value' | 'rate' | 'mean' | 'observations'
+  quantity: 'value' | 'rate' | 'mean' | 'observations' | 'tail'
+  /** Only for the quantity `tail`. */
+  bound?: number
   presence: 'began' | 'ended' | 'continued'
   /** The quantity at each step of the baseline and the range; null at steps without samples. */
   values: readonly (number | null)[]
+  /** With `group=true`, if the series has replaced another, as a new version does: the earlier values of its labels. */
+  replaced?: Readonly<Record<string, string>>
+  /** The series is of Promhive, a Prometheus or an Alertmanager, and therefore ranks after the others. */
+  isOfMonitoring?: boolean
   /** With `group=true`, if the entry stands for several series: their number, and the labels that all of them have. */
   group?: Readonly<{ series: number; labels: Readonly<Record<string, string>> }>
 }>
 
 export type Changes = Readonly<{
-  /** The highest score first. Empty if nothing stands out. */
+  /** The highest score first, and the monitoring's own series last. Empty if nothing stands out. */
   result: readonly SeriesChange[]
   /** The number of entries without `limit`. */
   total: number
@@ -42,30 +49,71 @@ export type Changes = Readonly<{
   timesMs: readonly number[]
 }>
 
-/** The extreme of the range is mentioned if it is this many times as far from the baseline as the average is. */
+export type ChangeFormats = Readonly<{
+  /** For the compared quantity. */
+  value: (value: number) => string
+  /** For the bound of a bucket. */
+  bound: (bound: number) => string
+  time: (timeMs: number) => string
+}>
+
+/** The extreme of the range is mentioned if it is this many times as far from the baseline as the median or average. */
 const extremeFactor = 1.5
 
 /** Such as "rose from 2% to 95%". It never says why: a change at the time of an alert need not be its cause. */
-export function changeSentence(
-  { before, during, quantity, presence, values }: SeriesChange,
-  { startMs, timesMs }: Changes,
-  text: (value: number) => string,
+export function changeSentence(change: SeriesChange, { startMs, timesMs }: Changes, formats: ChangeFormats): string {
+  const { before, during, quantity, presence, values, replaced, bound } = change
+  const points = values.flatMap((level, step) =>
+    level !== null && timesMs[step]! > startMs ? [{ level, timeMs: timesMs[step]! }] : [],
+  )
+  if (replaced !== undefined) {
+    const time = points.length === 0 ? '' : ` at about ${formats.time(points[0]!.timeMs)}`
+    return `${replacementText(replaced, change.metric)}${time}`
+  }
+  if (presence === 'began') return during === null ? 'began' : `began, at ${formats.value(during)}`
+  if (before === null || during === null) return before === null ? 'ended' : `ended, after ${formats.value(before)}`
+
+  const subject =
+    quantity === 'tail'
+      ? `the share above ${formats.bound(bound!)} `
+      : { value: '', rate: 'the rate ', mean: 'the mean ', observations: 'observations ' }[quantity]
+  return `${subject}${movementText(before, points, presence, formats)}${presence === 'ended' ? ', then it ended' : ''}`
+}
+
+/** Names one label, because a new version also changes others, such as its revision. */
+function replacementText(replaced: Readonly<Record<string, string>>, metric: SeriesChange['metric']): string {
+  const name = 'version' in replaced ? 'version' : Object.keys(replaced)[0]!
+  return `the label ${name} changed from ${JSON.stringify(replaced[name])} to ${JSON.stringify(metric[name] ?? '')}`
+}
+
+/** @param points those of the range, of which there is at least one. */
+function movementText(
+  before: number,
+  points: readonly Readonly<{ level: number; timeMs: number }>[],
+  presence: SeriesChange['presence'],
+  { value: text, time }: ChangeFormats,
 ): string {
-  if (presence === 'began') return during === null ? 'began' : `began, at ${text(during)}`
-  if (before === null || during === null) return before === null ? 'ended' : `ended, after ${text(before)}`
+  const levels = points.map(({ level }) => level)
+  const step = levelStepOf(levels, before)
+  const extreme = farthestFrom(before, levels)
+  const usual = step?.level ?? medianOf(levels, before)
+  const average = levels.reduce((sum, one) => sum + one, 0) / levels.length
+  const usualDistance = Math.min(Math.abs(usual - before), Math.abs(average - before))
+  const isPeak = step === null && Math.abs(extreme - before) > extremeFactor * usualDistance
+  const level = isPeak ? extreme : usual
+  const verb = level > before ? 'rose' : 'fell'
 
-  const extreme = values.reduce<number>((farthest, value, step) => {
-    const isInRange = value !== null && timesMs[step]! > startMs
-    return isInRange && Math.abs(value - before) > Math.abs(farthest - before) ? value : farthest
-  }, during)
-  const subject = { value: '', rate: 'the rate ', mean: 'the mean ', observations: 'observations ' }[quantity]
-  const ending = presence === 'ended' ? ', then it ended' : ''
-  const change = `${subject}${extreme > before ? 'rose' : 'fell'} from ${text(before)} to`
+  // A step at the very start of the range may have happened earlier
+  const from = step !== null && step.first > 0 ? ` at about ${time(points[step.first]!.timeMs)}` : ''
+  const until = step !== null && step.last < points.length - 1 ? `, until about ${time(points[step.last]!.timeMs)}` : ''
 
-  if (Math.abs(extreme - before) > extremeFactor * Math.abs(during - before) && text(extreme) !== text(during))
-    return `${change} as ${extreme > before ? 'much' : 'little'} as ${text(extreme)}${ending}`
-  if (text(before) === text(during)) return `${subject}stayed at about ${text(before)}${ending}`
-  return `${change} ${text(during)}${ending}`
+  if (text(level) === text(before)) {
+    if (presence === 'ended' || level === before) return `stayed at about ${text(before)}`
+    // One more event of a large count does not show in its rounded value
+    return `${verb} by ${text(Math.abs(level - before))} from ${text(before)}${from}${until}`
+  }
+  const qualifier = isPeak ? `as ${level > before ? 'much' : 'little'} as ` : ''
+  return `${verb} from ${text(before)} to ${qualifier}${text(level)}${from}${until}`
 }
 
 /** For an empty result, which is good news only if something was compared. */

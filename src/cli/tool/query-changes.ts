@@ -9,15 +9,22 @@ export function changesText(changes: Changes): string {
 
   const lines = result.map((change) => {
     const { metric, score, group } = change
-    const sentence = changeSentence(change, changes, (value) => valueText(value, change))
+    const sentence = changeSentence(change, changes, {
+      value: (value) => valueText(value, change),
+      bound: String,
+      time: timeText,
+    })
     const similar = group === undefined ? '' : `, and ${group.series - 1} similar series`
-    return `${score.toFixed(1).padStart(4)}  ${oneLine(printSeries(labelsFromObject(metric)))} ${sentence}${similar}`
+    return `${score.toFixed(1).padStart(4)}  ${oneLine(printSeries(labelsFromObject(metric)))} ${oneLine(sentence)}${similar}`
   })
   if (total > result.length) lines.push(`${total - result.length} more: raise --limit to see them.`)
   return lines.join('\n')
 }
 
+const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 19)}Z`
+
 function valueText(value: number, { quantity }: SeriesChange): string {
+  if (quantity === 'tail') return `${Number((100 * value).toPrecision(3))}%`
   const isPerSecond = quantity === 'rate' || quantity === 'observations'
   return `${Number(value.toPrecision(3))}${isPerSecond ? '/s' : ''}`
 }

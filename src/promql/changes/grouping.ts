@@ -12,7 +12,7 @@ export function groupsOf(changes: readonly Change[]): Change[][] {
 
   const metricsByTrend = new Map<string, Set<string>>()
   for (const change of changes) {
-    if (change.presence === 'continued') continue
+    if (change.presence === 'continued' || change.replaced !== undefined) continue
     const key = trendOfJob(change)
     metricsByTrend.set(key, (metricsByTrend.get(key) ?? new Set<string>()).add(metricName(change.labels)))
   }
@@ -37,7 +37,8 @@ export function commonLabels(group: readonly Change[]): Labels {
   return common
 }
 
-function trendOf({ presence, before, during }: Change): string {
+function trendOf({ presence, before, during, replaced }: Change): string {
+  if (replaced !== undefined) return 'replaced'
   if (presence !== 'continued') return presence
   return during! > before! ? 'rose' : 'fell'
 }

@@ -1,24 +1,31 @@
 // Reduces series to profiles: their level at each step of a comparison. This runs next to the data, and keeps only what
 // the ranking needs, so memory and traffic grow with the series that have changed and not with those that were read.
 //
-// The sum and the count of a histogram may be on different shards, and their ratio can change while neither stands out.
-// So they are always kept, and ranking.ts joins them.
+// The sum, the count and the buckets of a histogram may be on different shards, and their ratios can change while none
+// of them stands out. So they are kept unless they are constant, and ranking.ts joins them.
 import { growTo } from '../../core/base/grow-column.ts'
 import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { ReusedBuckets } from '../../core/model/bucket-pool.ts'
 import { counterReset } from '../../core/model/histogram.ts'
-import { metricName, metricNameLabel, withLabel, type Labels } from '../../core/model/labels.ts'
+import { labelValue, metricName, metricNameLabel, withLabel, type Labels } from '../../core/model/labels.ts'
 import { moveSample, SampleColumns, type SeriesSet } from '../../core/model/samples.ts'
 import { isStaleAt } from '../../core/model/staleness.ts'
 import type { Budget } from '../budget.ts'
 import { firstAfter } from '../kernels/window.ts'
 import { stepAt, type Comparison } from './comparison.ts'
+import { kindLookup, type DeclaredKind, type DeclaredTypes } from './declared-types.ts'
+import { upperBoundsOf, writeCumulativeCounts } from './native-buckets.ts'
 import { baselineLevelsMin, scoreMin, scoreOf } from './score.ts'
-import { isClock, isCounter, mayBeCounter } from './series-kinds.ts'
+import { isClock, isCounter, mayBeCounter, mayCountRareEvents } from './series-kinds.ts'
 
-/** What the levels are. `sum` and `count` are the rates of a histogram's or summary's parts, under its own name. */
-export type Measure = 'value' | 'rate' | 'sum' | 'count'
+/**
+ * What the levels are. `sum`, `count` and `bucket` are the rates of a histogram's or summary's parts, under its own
+ * name. `events` are values that stand out whatever their score is, because they may count rare events.
+ */
+export type Measure = 'value' | 'rate' | 'sum' | 'count' | 'bucket' | 'events'
+/** Coordinators before 0.10 send none, and do not know the measures `bucket` and `events`. */
+export type ProfileOptions = Readonly<{ types: DeclaredTypes; comparesBuckets: boolean }>
 export type Presence = 'began' | 'ended' | 'continued'
 
 /** Plain data in columns. Profile i has the `levels` from i · steps on, which are NaN at steps without samples. */
@@ -41,10 +48,11 @@ const magnitudeMax = 1e100
 export function* profileSteps(
   set: SeriesSet,
   comparison: Comparison,
+  options: ProfileOptions | undefined,
   samplesRead: Float64Array,
   budget: Budget,
 ): Steps<Profiles> {
-  const profiler = new Profiler(comparison, budget)
+  const profiler = new Profiler(comparison, options, budget)
   const samples = new SampleColumns()
   const buckets = (samples.reusedBuckets = new ReusedBuckets())
   for (let i = 0; i < set.length; i++) {
@@ -67,12 +75,16 @@ export function* profileSteps(
 class Profiler {
   readonly profiles: Profiles = { labels: [], measures: [], presences: [], levels: new Float64Array(0), compared: 0 }
   readonly #comparison: Comparison
+  readonly #options: ProfileOptions | undefined
+  readonly #declaredKind: (labels: Labels) => DeclaredKind | null
   readonly #budget: Budget
   /** The levels of the current series, and for each the number of samples or the seconds behind it. */
   readonly #levels: Float64Array
   readonly #weights: Float64Array
 
-  constructor(comparison: Comparison, budget: Budget) {
+  constructor(comparison: Comparison, options: ProfileOptions | undefined, budget: Budget) {
+    this.#options = options
+    this.#declaredKind = kindLookup(options?.types ?? [])
     this.#comparison = comparison
     this.#budget = budget
     this.#levels = budget.stepColumn(comparison.steps)
@@ -92,23 +104,37 @@ class Profiler {
 
     const labels = labelsOf()
     if (hasCountingHistograms(samples)) this.#addNativeHistogram(labels, samples, presence)
+    else if (hasFiniteBound(labels)) this.#addBucket(labels, samples, presence)
     else this.#addFloats(labels, samples, presence, baselineLength)
+  }
+
+  #addBucket(labels: Labels, samples: SampleColumns, presence: Presence): void {
+    const name = metricName(labels)
+    if (presence !== 'continued' || !name.endsWith('_bucket')) return
+    this.#setRates(samples)
+    this.#keep(withLabel(labels, metricNameLabel, name.slice(0, -'_bucket'.length)), 'bucket', presence)
   }
 
   #addFloats(labels: Labels, samples: SampleColumns, presence: Presence, baselineLength: number): void {
     const name = metricName(labels)
     const part = name.endsWith('_sum') ? 'sum' : name.endsWith('_count') ? 'count' : null
-    if (part !== null && mayBeCounter(samples)) {
+    const declared = this.#declaredKind(labels)
+    if (part !== null && declared !== 'gauge' && mayBeCounter(samples)) {
       this.#setRates(samples)
       this.#keep(withLabel(labels, metricNameLabel, name.slice(0, name.lastIndexOf('_'))), part, presence)
     }
 
     // A supposed part is also judged by itself, because it may be a gauge such as `thread_count`
-    const measure = isCounter(name, samples, baselineLength) ? 'rate' : 'value'
-    if (measure === 'rate') this.#setRates(samples)
+    const isRate = declared === null ? isCounter(name, samples, baselineLength) : declared === 'counter'
+    if (isRate) this.#setRates(samples)
     else this.#setAverages(samples)
-    const standsOut = presence !== 'continued' || (scoreOf(this.#levels, this.#comparison) ?? 0) >= scoreMin
-    if (standsOut && !isClock(name, samples, baselineLength)) this.#keep(labels, measure, presence)
+
+    const score = scoreOf(this.#levels, this.#comparison)
+    const standsOut = presence !== 'continued' || (score ?? 0) >= scoreMin
+    const isUntypedValue = this.#options !== undefined && declared === null && !isRate && score !== null
+    if (!standsOut && !(isUntypedValue && mayCountRareEvents(name, samples, baselineLength))) return
+    if (isClock(name, samples, baselineLength, declared === 'counter')) return
+    this.#keep(labels, isRate ? 'rate' : standsOut ? 'value' : 'events', presence)
   }
 
   #addNativeHistogram(labels: Labels, samples: SampleColumns, presence: Presence): void {
@@ -119,6 +145,25 @@ class Profiler {
     for (let i = 0; i < samples.length; i++) samples.values[i] = samples.histograms![i]!.count
     this.#setRates(samples)
     this.#keep(labels, 'count', presence)
+
+    if (this.#options?.comparesBuckets === true && presence === 'continued') this.#addNativeBuckets(labels, samples)
+  }
+
+  #addNativeBuckets(labels: Labels, samples: SampleColumns): void {
+    const { length } = samples
+    const bounds = upperBoundsOf(samples.histograms![length - 1]!)
+    const cells = bounds.length * length
+    this.#budget.cells(cells, Float64Array.BYTES_PER_ELEMENT)
+    const counts = new Float64Array(cells)
+    for (let i = 0; i < length; i++) writeCumulativeCounts(samples.histograms![i]!, bounds, counts, i, length)
+
+    for (const [b, bound] of bounds.entries()) {
+      samples.values.set(counts.subarray(b * length, (b + 1) * length))
+      this.#setRates(samples)
+      this.#keep(withLabel(labels, 'le', String(bound)), 'bucket', 'continued')
+    }
+    this.#budget.release(counts.byteLength)
+    this.#budget.tick(cells)
   }
 
   #setAverages({ times, values, length }: SampleColumns): void {
@@ -163,6 +208,12 @@ class Profiler {
     profiles.measures.push(measure)
     profiles.presences.push(presence)
   }
+}
+
+/** The last bucket has none. It stands for the count of a histogram that lacks one. */
+export function hasFiniteBound(labels: Labels): boolean {
+  const bound = labelValue(labels, 'le')
+  return bound !== '' && bound !== '+Inf'
 }
 
 /** Null if the series has ended well before the range. */

@@ -4,6 +4,7 @@ import type { Steps } from '../../core/base/steps.ts'
 import {
   compareLabels,
   labelsKey,
+  labelValue,
   metricName,
   metricNameLabel,
   withLabel,
@@ -12,11 +13,15 @@ import {
 } from '../../core/model/labels.ts'
 import type { Budget } from '../budget.ts'
 import type { Comparison } from './comparison.ts'
-import type { Measure, Presence, Profiles } from './profiles.ts'
+import { hasFiniteBound, type Measure, type Presence, type Profiles } from './profiles.ts'
 import { averageOf, scoreMin, scoreOf, scoreOfPresence } from './score.ts'
+import { grownTail, type Bucket } from './tails.ts'
 
-/** `mean` is the average observation of a histogram or summary, and `observations` their rate. */
-export type Quantity = 'value' | 'rate' | 'mean' | 'observations'
+/**
+ * `mean` is the average observation of a histogram or summary, `observations` their rate, and `tail` their share above
+ * a bound.
+ */
+export type Quantity = 'value' | 'rate' | 'mean' | 'observations' | 'tail'
 
 export type Change = Readonly<{
   labels: Labels
@@ -27,6 +32,10 @@ export type Change = Readonly<{
   before: number | null
   during: number | null
   levels: Float64Array
+  /** That of a `tail`. */
+  bound?: number
+  /** The earlier values of the labels in which the series differs from one that it has replaced. */
+  replaced?: readonly (readonly [name: string, value: string])[]
 }>
 
 type Profile = Readonly<{ labels: Labels; presence: Presence; levels: Float64Array }>
@@ -38,9 +47,11 @@ const bytesPerProfile = 400
 const workPerProfile = 512
 const partLabels = new Set(['quantile', 'le'])
 
+export const byScore = (a: Change, b: Change): number => b.score - a.score || compareLabels(a.labels, b.labels)
+
 /** Returns the changes that stand out, the highest score first. */
 export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, budget: Budget): Steps<Change[]> {
-  const { value, rate, sum, count } = yield* indexSteps(all, comparison, budget)
+  const { value, rate, sum, count, bucket, events } = yield* indexSteps(all, comparison, budget)
   const changes: Change[] = []
   function* add(change: Change): Steps<void> {
     if (change.score >= scoreMin) changes.push(change)
@@ -48,13 +59,21 @@ export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, 
     if (budget.takePause()) yield
   }
 
+  const buckets = yield* bucketsByFamilySteps(bucket, budget)
+  const listedFamilies = new Set<string>()
   for (const [key, counts] of count) {
     const sums = sum.get(key)
-    if (sums !== undefined) yield* add(histogramChange(sums, counts, comparison, budget))
+    if (sums === undefined) continue
+    const change = histogramChange({ sums, counts, buckets: buckets.get(key) ?? [] }, comparison, budget)
+    if (change.score >= scoreMin) listedFamilies.add(key)
+    yield* add(change)
   }
 
   const isCoveredByFamily = (labels: Labels): boolean => {
+    // Nodes before 0.10 judge each bucket by itself
+    if (hasFiniteBound(labels)) return true
     const key = labelsKey(familyOf(labels))
+    if (isHighQuantile(labels)) return listedFamilies.has(key)
     return count.has(key) && (sum.has(key) || metricName(labels).endsWith('_bucket'))
   }
   for (const [quantity, profiles] of [['value', value] as const, ['rate', rate] as const]) {
@@ -62,11 +81,42 @@ export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, 
       if (!isCoveredByFamily(profile.labels)) yield* add(changeOf(profile, quantity, comparison))
   }
 
-  return changes.sort((a, b) => b.score - a.score || compareLabels(a.labels, b.labels))
+  for (const profile of events.values())
+    if (!isCoveredByFamily(profile.labels)) yield* add({ ...changeOf(profile, 'value', comparison), score: scoreMin })
+
+  return changes.sort(byScore)
+}
+
+/** Such a quantile is the tail of a summary. The quantile 1 is a single observation, which varies too much. */
+function isHighQuantile(labels: Labels): boolean {
+  const quantile = Number(labelValue(labels, 'quantile'))
+  return quantile >= 0.9 && quantile < 1
+}
+
+function* bucketsByFamilySteps(profiles: ReadonlyMap<string, Profile>, budget: Budget): Steps<Map<string, Bucket[]>> {
+  const byFamily = new Map<string, Bucket[]>()
+  for (const { labels, levels } of profiles.values()) {
+    const key = labelsKey(withoutLabels(labels, partLabels))
+    const bound = Number(labelValue(labels, 'le'))
+    const buckets = byFamily.get(key) ?? []
+    if (Number.isFinite(bound)) buckets.push({ bound, levels })
+    byFamily.set(key, buckets)
+
+    budget.tick(workPerProfile)
+    if (budget.takePause()) yield
+  }
+  return byFamily
 }
 
 function* indexSteps(all: readonly Profiles[], { steps }: Comparison, budget: Budget): Steps<ProfilesByMeasure> {
-  const index: ProfilesByMeasure = { value: new Map(), rate: new Map(), sum: new Map(), count: new Map() }
+  const index: ProfilesByMeasure = {
+    value: new Map(),
+    rate: new Map(),
+    sum: new Map(),
+    count: new Map(),
+    bucket: new Map(),
+    events: new Map(),
+  }
   for (const { labels, measures, presences, levels } of all) {
     for (let i = 0; i < labels.length; i++) {
       const key = labelsKey(labels[i]!)
@@ -91,14 +141,23 @@ function familyOf(labels: Labels): Labels {
   return withLabel(withoutLabels(labels, partLabels), metricNameLabel, name)
 }
 
-/** The change of the mean or that of the rate of observations, whichever is larger. */
-function histogramChange(sums: Profile, counts: Profile, comparison: Comparison, budget: Budget): Change {
+type HistogramParts = Readonly<{ sums: Profile; counts: Profile; buckets: readonly Bucket[] }>
+
+/** The change of the mean or that of the rate of observations, whichever is larger. If neither stands out, the tail. */
+function histogramChange({ sums, counts, buckets }: HistogramParts, comparison: Comparison, budget: Budget): Change {
   const means = budget.stepColumn(comparison.steps)
   for (let k = 0; k < means.length; k++) means[k] = counts.levels[k]! > 0 ? sums.levels[k]! / counts.levels[k]! : NaN
 
   const mean = changeOf({ ...counts, levels: means }, 'mean', comparison)
   const observations = changeOf(counts, 'observations', comparison)
-  return mean.score > observations.score ? mean : observations
+  const larger = mean.score > observations.score ? mean : observations
+  if (larger.score >= scoreMin) return larger
+
+  budget.tick(buckets.length * comparison.steps)
+  const tail = grownTail(buckets, counts.levels, comparison)
+  if (tail === null) return larger
+  budget.cells(comparison.steps, Float64Array.BYTES_PER_ELEMENT)
+  return { ...changeOf({ ...counts, levels: tail.levels }, 'tail', comparison), ...tail }
 }
 
 function changeOf({ labels, presence, levels }: Profile, quantity: Quantity, comparison: Comparison): Change {

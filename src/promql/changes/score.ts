@@ -19,8 +19,11 @@ export const scoreOfPresence = scoreMin
 export const baselineLevelsMin = 3
 const shareOfLargest = 0.05
 
-/** Null if the series has too few levels to be compared. */
-export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparison): number | null {
+/**
+ * Null if the series has too few levels to be compared.
+ * @param unitMin is added to the unit, for a quantity of which a small change means nothing.
+ */
+export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparison, unitMin = 0): number | null {
   if (countOf(levels, 0, baselineSteps) < baselineLevelsMin || countOf(levels, baselineSteps, steps) === 0) return null
 
   let largest = 0
@@ -29,7 +32,7 @@ export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparis
 
   const before = averageOf(levels, 0, baselineSteps)!
   const deviation = Math.sqrt(squaresFrom(before, levels, 0, baselineSteps) / countOf(levels, 0, baselineSteps))
-  const unit = deviation + shareOfLargest * largest
+  const unit = deviation + shareOfLargest * largest + unitMin
   const count = countOf(levels, baselineSteps, steps)
   const squares = squaresFrom(before, levels, baselineSteps, steps)
 

@@ -1,5 +1,5 @@
-// Tells counters and clocks from gauges. Declared types would not do: they are unknown for past and written series, and
-// many counters, such as those of `node_vmstat`, declare none. So the name and the samples decide.
+// Tells counters and clocks from gauges by their names and samples. That is needed where no type is declared: for
+// series of the past, many written ones, and counters such as those of `node_vmstat`.
 //
 // All functions take samples without staleness markers and other values that are not finite.
 import type { SampleColumns } from '../../core/model/samples.ts'
@@ -32,6 +32,19 @@ export function isCounter(name: string, samples: SampleColumns, baselineLength: 
   return rises >= risesMin
 }
 
+/**
+ * Whether a whole number was constant in the baseline, and has only risen since. It may count rare events, such as OOM
+ * kills, of which one matters however many there were before.
+ */
+export function mayCountRareEvents(name: string, { values, length }: SampleColumns, baselineLength: number): boolean {
+  if (name.endsWith('_bytes') || values[0]! < 0 || values[0]! > timestampMin) return false
+  for (let i = 1; i < length; i++) {
+    const rise = values[i]! - values[i - 1]!
+    if (!Number.isInteger(values[i]) || rise < 0 || (rise > 0 && i < baselineLength)) return false
+  }
+  return values[length - 1]! > values[0]!
+}
+
 /** Whether each fall looks like a reset, which goes most of the way to zero. Some gauges have the name of a counter. */
 export function mayBeCounter({ values, length }: SampleColumns): boolean {
   for (let i = 1; i < length; i++) if (values[i]! < values[i - 1]! && values[i]! > values[i - 1]! / 2) return false
@@ -39,14 +52,19 @@ export function mayBeCounter({ values, length }: SampleColumns): boolean {
 }
 
 /** Whether a series is a point in time, an uptime or a countdown. These change all the time, or at every restart. */
-export function isClock(name: string, samples: SampleColumns, baselineLength: number): boolean {
+export function isClock(
+  name: string,
+  samples: SampleColumns,
+  baselineLength: number,
+  isDeclaredCounter: boolean,
+): boolean {
   const { values, length } = samples
   const mayBeTimestamp = Math.max(values[0]!, values[length - 1]!) > timestampMin
   if (mayBeTimestamp && /timestamp|_m?time(_seconds|_ms)?$|_created$|_expir|_last_.*_seconds$/.test(name)) return true
   if (name.includes('uptime')) return true
 
   // An idle CPU also counts one second per second. And a lag that begins or ceases to do so has changed
-  if (hasCounterName(name) || length < 2) return false
+  if (isDeclaredCounter || hasCounterName(name) || length < 2) return false
   return followsTime(samples, 0, baselineLength) && followsTime(samples, baselineLength, length)
 }
 

@@ -24,7 +24,7 @@ import { Annotations } from '../annotations.ts'
 import type { PromqlFeatures, Span } from '../ast.ts'
 import { Budget, executionError } from '../budget.ts'
 import type { Comparison } from '../changes/comparison.ts'
-import { profileSteps } from '../changes/profiles.ts'
+import { profileSteps, type ProfileOptions } from '../changes/profiles.ts'
 import { interpolatedHistogram } from '../functions/range-histograms.ts'
 import { removeStale, splitHistograms } from '../functions/sample-kinds.ts'
 import { RangeRunner, type RangeCall, type WindowTimes } from '../functions/range.ts'
@@ -105,6 +105,8 @@ export type Leaf = Readonly<{
   notesCoverage?: boolean
   /** Makes a raw leaf return `profiles`, for "what changed". Nodes before 0.9 ignore it, and return the samples. */
   comparison?: Comparison
+  /** Goes with `comparison`. Nodes before 0.10 ignore it. */
+  profileOptions?: ProfileOptions
   /** Position of the selector in the query. */
   span: Span
 }>
@@ -185,7 +187,7 @@ export function* leafSteps(
   const seriesToRead = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   reserve(set.length * selectedSeriesBytes)
   if (leaf.comparison !== undefined) {
-    result.profiles = [yield* profileSteps(set, leaf.comparison, stats.read, budget)]
+    result.profiles = [yield* profileSteps(set, leaf.comparison, leaf.profileOptions, stats.read, budget)]
     stats.samples.set(stats.read)
     return finish()
   }

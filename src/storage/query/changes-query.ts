@@ -5,41 +5,49 @@ import type { Changes, SeriesChange } from '../../../protocols/http/changes.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import type { JsonBytes } from '../../core/model/json-bytes.ts'
-import { labelsToObject, metricNameLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { labelsToObject, labelValue, metricNameLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import { comparisonOf, endOfStep, type Comparison } from '../../promql/changes/comparison.ts'
+import { declaredTypesOf, type Declaration } from '../../promql/changes/declared-types.ts'
 import { commonLabels, groupsOf } from '../../promql/changes/grouping.ts'
 import { asSeriesSet } from '../../promql/changes/older-results.ts'
 import { profileSteps, type Profiles } from '../../promql/changes/profiles.ts'
 import { rankingSteps, type Change } from '../../promql/changes/ranking.ts'
+import { withReplacements } from '../../promql/changes/replacements.ts'
 import type { Budget, LeafResult, Plan } from '../../promql/engine.ts'
 import { withDefaults } from '../../promql/external-labels.ts'
 import { printMatcher } from '../../promql/print.ts'
 import type { RankingRequest, QueryRequest } from '../shards/shared/query-protocol.ts'
 
 const everySeries: readonly Matcher[] = [{ name: metricNameLabel, kind: '=~', value: '.+' }]
-/** Leaves out the series of alerts. Of a histogram's buckets, it keeps the last, which stands for a missing count. */
-const comparedSeries: readonly Matcher[] = [
-  { name: metricNameLabel, kind: '!~', value: 'ALERTS|ALERTS_FOR_STATE' },
-  matcherOfValues('le', ['', '+Inf']),
-]
+const withoutAlerts: Matcher = { name: metricNameLabel, kind: '!~', value: 'ALERTS|ALERTS_FOR_STATE' }
+/** Keeps the last bucket of a histogram, which stands for a missing count. */
+const withoutBuckets = matcherOfValues('le', ['', '+Inf'])
+/** For all leaves together, which must fit into one message between nodes. That is about 8,000 metrics. */
+const typeCharactersMax = 400_000
 /** The memory of an entry of the response, as objects and as text: for each of its values, and for each label text. */
 const bytesPerValue = 64
 const bytesPerLabelText = 128
 
-type ChangesInput = Omit<RankingRequest, 'comparison'> & Pick<Comparison, 'startMs' | 'endMs' | 'baselineMs'>
+type ChangesInput = Omit<RankingRequest, 'comparison' | 'profileOptions'> &
+  Pick<Comparison, 'startMs' | 'endMs' | 'baselineMs'> &
+  Readonly<{ declarations: readonly Declaration[]; comparesBuckets: boolean }>
 
 /** What makes an instant query one for changes. */
 export function changesQuery(
   input: ChangesInput,
 ): Readonly<{ query: string; timeMs: number; ranking: RankingRequest }> {
-  const ranking = { selectors: input.selectors, isGrouped: input.isGrouped, comparison: comparisonOf(input) }
+  const { selectors, isGrouped, lastTargets, comparesBuckets } = input
+  const types = declaredTypesOf(input.declarations, typeCharactersMax / Math.max(1, selectors.length))
+  const profileOptions = { types, comparesBuckets }
+  const ranking = { selectors, isGrouped, lastTargets, profileOptions, comparison: comparisonOf(input) }
   return { query: ['# What changed', ...changesSelectors(ranking)].join('\n'), timeMs: input.endMs, ranking }
 }
 
 /** The range selectors that the query reads, as PromQL. */
-function changesSelectors({ selectors, comparison }: RankingRequest): string[] {
+function changesSelectors({ selectors, comparison, profileOptions }: RankingRequest): string[] {
+  const comparedSeries = profileOptions.comparesBuckets ? [withoutAlerts] : [withoutAlerts, withoutBuckets]
   const rangeMs = comparison.endMs - comparison.startMs + comparison.baselineMs
   return (selectors.length === 0 ? [everySeries] : selectors).map((selector) => {
     const matchers = [...selector, ...comparedSeries].map((matcher) => printMatcher(matcher))
@@ -50,24 +58,29 @@ function changesSelectors({ selectors, comparison }: RankingRequest): string[] {
 /** One plan with the leaves of all selectors. Its root is never evaluated. */
 export function changesPlan(ranking: RankingRequest, planOf: (query: string) => Plan): Plan {
   const plans = changesSelectors(ranking).map(planOf)
+  const { comparison, profileOptions } = ranking
   const leaves = plans
     .flatMap((plan) => plan.leaves)
-    .map((planned) => ({ ...planned, leaf: { ...planned.leaf, comparison: ranking.comparison } }))
+    .map((planned) => ({ ...planned, leaf: { ...planned.leaf, comparison, profileOptions } }))
   return { ...plans[0]!, leaves, stages: [[...leaves.keys()]] }
 }
 
 export function* changesSteps(
   { limit, external }: QueryRequest,
-  { comparison, isGrouped }: RankingRequest,
+  { comparison, isGrouped, profileOptions, lastTargets }: RankingRequest,
   results: readonly LeafResult[],
   budget: Budget,
 ): Steps<Changes> {
   const profiles: Profiles[] = results.flatMap((result) => result.profiles ?? [])
   for (const { raw } of results)
-    if (raw !== null) profiles.push(yield* profileSteps(asSeriesSet(raw), comparison, new Float64Array(1), budget))
+    if (raw !== null)
+      profiles.push(yield* profileSteps(asSeriesSet(raw), comparison, profileOptions, new Float64Array(1), budget))
 
   const changes = yield* rankingSteps(profiles, comparison, budget)
-  const groups = isGrouped ? groupsOf(changes) : changes.map((change) => [change])
+  const isLast = isOfTargets(lastTargets)
+  const groups = [changes.filter((change) => !isLast(change)), changes.filter(isLast)].flatMap((some) =>
+    isGrouped ? groupsOf(withReplacements(some)) : some.map((change) => [change]),
+  )
 
   const externalLabels = external === undefined ? [] : withoutLabels(external.labels, new Set(external.hidden))
   const shown = (labels: Labels): Record<string, string> => labelsToObject(withDefaults(labels, externalLabels))
@@ -75,7 +88,11 @@ export function* changesSteps(
   for (const group of limit === 0 ? groups : groups.slice(0, limit)) {
     const change = group[0]!
     budget.reserve(comparison.steps * bytesPerValue + change.labels.length * bytesPerLabelText)
-    const entry = { metric: shown(change.labels), ...figuresOf(change) }
+    const entry = {
+      metric: shown(change.labels),
+      ...figuresOf(change),
+      ...(isLast(change) && { isOfMonitoring: true }),
+    }
     result.push(
       group.length === 1 ? entry : { ...entry, group: { series: group.length, labels: shown(commonLabels(group)) } },
     )
@@ -95,6 +112,12 @@ export function* changesSteps(
   }
 }
 
+function isOfTargets(targets: RankingRequest['lastTargets']): (change: Change) => boolean {
+  const byJob = Map.groupBy(targets, ({ job }) => job)
+  return ({ labels }) =>
+    byJob.get(labelValue(labels, 'job'))?.some(({ instance }) => instance === labelValue(labels, 'instance')) ?? false
+}
+
 /** Writes one entry at a time, because all of them may be too long for a string. */
 export function* changesJsonSteps({ result, ...rest }: Changes, out: JsonBytes, budget: Budget): Steps<void> {
   out.ascii(`${JSON.stringify(rest).slice(0, -1)},"result":[`)
@@ -107,7 +130,17 @@ export function* changesJsonSteps({ result, ...rest }: Changes, out: JsonBytes, 
   out.ascii(']}')
 }
 
-function figuresOf({ score, before, during, quantity, presence, levels }: Change): Omit<SeriesChange, 'metric'> {
+function figuresOf(change: Change): Omit<SeriesChange, 'metric'> {
+  const { score, before, during, quantity, presence, levels, bound, replaced } = change
   const values = Array.from(levels, (level) => (Number.isNaN(level) ? null : level))
-  return { score, before, during, quantity, presence, values }
+  return {
+    score,
+    before,
+    during,
+    quantity,
+    presence,
+    values,
+    ...(bound !== undefined && { bound }),
+    ...(replaced && { replaced: Object.fromEntries(replaced) }),
+  }
 }

@@ -16,7 +16,10 @@ const minuteMs = 60_000
 const times = { baselineMs: 30 * minuteMs, startMs: 30 * minuteMs, endMs: 40 * minuteMs }
 
 /** @param lines series as in promqltest, where `1x29` is 30 samples. `shards` get them in turn. */
-function changesOf(lines: string[], { shards = 1, isOlder = false, isGrouped = false, match = [], limit = 0 } = {}) {
+function changesOf(
+  lines: string[],
+  { shards = 1, isOlder = false, isGrouped = false, match = [], limit = 0, declared = [], lastTargets = [] } = {},
+) {
   const storages = Array.from({ length: shards }, () => new MemoryStorage())
   for (const [i, line] of lines.entries()) {
     const { labels, values } = parseSeriesDescription(line)
@@ -25,7 +28,15 @@ function changesOf(lines: string[], { shards = 1, isOlder = false, isGrouped = f
   }
 
   const selectors = match.map((text) => parseMetricSelector(text).matchers)
-  const { query, ranking, timeMs } = changesQuery({ ...times, selectors, isGrouped })
+  const declarations = declared.map(([metric, type, job = '']) => ({ metric, type, job }))
+  const { query, ranking, timeMs } = changesQuery({
+    ...times,
+    selectors,
+    isGrouped,
+    declarations,
+    lastTargets,
+    comparesBuckets: true,
+  })
   const grid = { startMs: timeMs, endMs: timeMs, stepMs: 0, lookbackMs: 5 * minuteMs }
   const request = { query, ranking, limit, form: 'json', promql: promqlFeatures([]), ...grid }
   const budget = new Budget({ samplesMax: 1e6 })
@@ -40,15 +51,22 @@ function changesOf(lines: string[], { shards = 1, isOlder = false, isGrouped = f
 
 function sentencesOf(lines: string[], options = {}) {
   const changes = changesOf(lines, options)
-  const text = (value: number) => String(Number(value.toPrecision(2)))
+  const value = (one: number) => String(Number(one.toPrecision(2)))
+  const formats = { value, bound: String, time: (ms: number) => `minute ${Math.round(ms / minuteMs)}` }
   return changes.result.map(
-    (one) => `${one.metric.__name__} ${changeSentence(one, changes, text)}${one.group ? ` (${one.group.series})` : ''}`,
+    (one) =>
+      `${one.metric.__name__} ${changeSentence(one, changes, formats)}${one.group ? ` (${one.group.series})` : ''}`,
   )
 }
 
 const alternating = (low: number, high: number, pairs: number) => `${low} ${high} `.repeat(pairs)
 const busier = '0+60x29 2340+600x9'
 const slower = ['wait_sum 0+6x29 234+60x9', 'wait_count 0+60x39']
+const steady = ['wait_sum 0+6x39', 'wait_count 0+60x39']
+/** Has all 60 observations of a minute in the baseline, and `perMinute` in the range. */
+const bucket = (le: number, perMinute: number) => `wait_bucket{le="${le}"} 0+60x29 ${1740 + perMinute}+${perMinute}x9`
+const native = (quick: number, slow: number) =>
+  `{{count:${quick + slow} sum:${quick + slow} buckets:[${quick} 0 ${slow}]}}`
 
 // prettier-ignore
 const rows: [title: string, lines: string[], sentences: string[]][] = [
@@ -57,7 +75,13 @@ const rows: [title: string, lines: string[], sentences: string[]][] = [
   ['a jump just before the end', ['queue 1x38 50'], ['queue rose from 1 to as much as 50']],
   ['a ramp', ['free 100x29 90-10x9'], ['free fell from 100 to as little as 0']],
   ['a constant', ['size 7x39'], []],
-  ['a tiny change of a steady gauge', ['size 1000x29 1010x9'], []],
+  ['a tiny change of a steady gauge', ['size 1000x29 1010.5x9', 'size_bytes 1000x29 1010x9'], []],
+  ['a step within the range', ['wait 54x32 120 217x5'], ['wait rose from 54 to 220 at about minute 35']],
+  ['a step that has passed', ['wait 5x31 20x4 5x2'], ['wait rose from 5 to 20 at about minute 33, until about minute 38']],
+  ['a count that rises twice', ['silences 0x30 1x2 2x5'], ['silences rose from 0 to 2']],
+  ['a first OOM kill', ['oom_kill 0x33 1x5'], ['oom_kill rose from 0 to 1 at about minute 35']],
+  ['a later OOM kill', ['oom_kill 40x33 41x5'], ['oom_kill rose from 40 to 41 at about minute 35']],
+  ['one of very many', ['oom_kill 40000x33 40001x5'], ['oom_kill rose by 1 from 40000 at about minute 35']],
   ['a gauge that goes on varying', [`noise ${alternating(1, 99, 20)}`], []],
   ['a gauge that begins to vary', [`noise 50x29 ${alternating(1, 99, 5)}`], ['noise fell from 50 to as little as 1']],
   ['values that are not finite', ['ratio 1x14 NaN Inf 1x12 9x4 NaN 9x3'], ['ratio rose from 1 to 9']],
@@ -84,6 +108,13 @@ const rows: [title: string, lines: string[], sentences: string[]][] = [
   ['a steady histogram', ['wait_sum 0+6x39', 'wait_count 0+60x39'], []],
   ['a native histogram', ['wait {{sum:0 count:0}}+{{sum:6 count:60}}x29 {{sum:234 count:1800}}+{{sum:60 count:60}}x9'], ['wait the mean rose from 0.1 to 1']],
 
+  ['a few slow requests', [...steady, bucket(0.1, 57), bucket(0.2, 57), bucket(1, 60)], ['wait the share above 0.2 rose from 0 to 0.05']],
+  ['too few to tell', [...steady, bucket(0.2, 59.5), bucket(1, 60)], []],
+  ['a bound that the usual request has just crossed', [...steady, bucket(0.1, 0), bucket(0.2, 60)], []],
+  ['slow requests of a native histogram', [`wait ${native(60, 0)}+${native(60, 0)}x29 ${native(1857, 3)}+${native(57, 3)}x9`], ['wait the share above 2 rose from 0 to 0.05']],
+  ['the high quantile of a summary', [...steady, 'wait{quantile="0.99"} 0.2x29 0.4x9', 'wait{quantile="1"} 1x29 3x9'], ['wait rose from 0.2 to 0.4']],
+  ['a recorded rate of buckets', ['wait:rate5m{le="1"} 1x29 9x9'], []],
+
   ['a new series', ['errors_total _x32 0+60x7'], ['errors_total began, at 1']],
   ['a series that began just before', ['size _x29 4x10'], ['size began, at 4']],
   ['a series that began long before', ['size _x10 4x29'], []],
@@ -107,6 +138,30 @@ it.each(rows)('%s', (_, lines, sentences) => {
   if (!lines[0].endsWith('stale')) expect(sentencesOf(lines, { shards: 2, isOlder: true })).toEqual(sentences)
 })
 
+// prettier-ignore
+it.each([
+  ['counter', 'ifInErrors 40000x29 41800+1800x9', ['ifInErrors the rate rose from 0 to 30']],
+  ['counter', 'in_bytes 8e11+60x29 800000003000+1260x9', ['in_bytes the rate rose from 1 to 21']],
+  ['counter', 'idle 0+60x29 1743+3x9', ['idle the rate fell from 1 to 0.05']],
+  ['gauge', 'workers_total 6x29 0x9', ['workers_total fell from 6 to 0']],
+  ['gauge', 'replicas_total 3x29 1x9', ['replicas_total fell from 3 to 1']],
+  ['gauge', 'size 1000x29 1010x9', []],
+  ['gauge', 'files 1000+1x29 1039+10x9', []],
+])('follows the declared type %s of %s', (type, line, sentences) => {
+  const [name, ...values] = line.split(' ')
+  expect(sentencesOf([line], { declared: [[name, type]] })).toEqual(sentences)
+  expect(sentencesOf([`${name}{__type__="${type}"} ${values.join(' ')}`])).toEqual(sentences)
+})
+
+it('follows each job if jobs declare different types', () => {
+  const declared = ['gauge', 'counter'].map((type) => ['workers', type, type])
+  const lines = ['workers{job="gauge"} 100+1x29 139+10x9', 'workers{job="counter"} 100+1x29 139+10x9']
+  expect(changesOf(lines, { declared }).result.map(({ metric, quantity }) => [metric.job, quantity])).toEqual([
+    ['counter', 'rate'],
+    ['gauge', 'value'],
+  ])
+})
+
 describe('the ranking', () => {
   const lines = ['new _x32 1x7', 'doubled 5x29 10x9', 'from_nothing 0x29 3x9', 'same 1x39']
 
@@ -118,6 +173,26 @@ describe('the ranking', () => {
       ['new', 3, null, 1],
     ])
     expect(compared).toBe(4)
+  })
+
+  it("has the monitoring's own targets last, but not others of their job", () => {
+    const all = ['own{job="pods", instance="a"} 0x29 9x9', 'db{job="pods", instance="b"} 5x29 10x9']
+    const { result } = changesOf(all, { lastTargets: [{ job: 'pods', instance: 'a' }], isGrouped: true })
+    expect(result.map(({ metric, isOfMonitoring }) => [metric.__name__, isOfMonitoring])).toEqual([
+      ['db', undefined],
+      ['own', true],
+    ])
+  })
+
+  it('has one row for a new version, above small changes', () => {
+    const versions = ['a', 'b'].flatMap((instance) => [
+      `build_info{instance="${instance}", revision="x", version="1.41"} 1x32 stale`,
+      `build_info{instance="${instance}", revision="y", version="1.42"} _x33 1x6`,
+    ])
+    expect(sentencesOf([...versions, 'size 10x29 13x9'], { isGrouped: true })).toEqual([
+      'build_info the label version changed from "1.41" to "1.42" at about minute 34 (2)',
+      'size rose from 10 to 13',
+    ])
   })
 
   it('has a spike last, unless it is at the end of the range', () => {

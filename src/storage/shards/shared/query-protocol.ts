@@ -9,6 +9,7 @@ import type { Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import type { Comparison } from '../../../promql/changes/comparison.ts'
+import type { ProfileOptions } from '../../../promql/changes/profiles.ts'
 import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../../promql/engine.ts'
 import type { Isolation } from './isolation.ts'
 import type { ChangesRequest, ReadReport, ReuseOutcome } from './reuse-protocol.ts'
@@ -79,6 +80,9 @@ export type RankingRequest = Readonly<{
   comparison: Comparison
   /** Whether similar series take one entry. */
   isGrouped: boolean
+  profileOptions: ProfileOptions
+  /** The series of these targets rank after all others. */
+  lastTargets: readonly Readonly<{ job: string; instance: string }>[]
 }>
 
 /** How the history in object storage is read. */

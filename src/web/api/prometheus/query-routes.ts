@@ -8,6 +8,7 @@ import { limits } from '../../../core/base/limits.ts'
 import { printGoDuration } from '../../../core/model/go-duration.ts'
 import { type Labels, labelsToObject, quote } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
+import type { MetricType } from '../../../core/model/metadata.ts'
 import { formatSampleValue } from '../../../core/model/number-text.ts'
 import { type ApiResponse, noContent, success, successBytes, successStream } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
@@ -107,6 +108,12 @@ export type ChangesQuery = QueryOptions &
     endMs: number
     baselineMs: number
     isGrouped: boolean
+    /** The types that targets and senders have declared. */
+    declarations: readonly Readonly<{ job: string; metric: string; type: MetricType }>[]
+    /** The series of these targets rank after all others. */
+    lastTargets: readonly Readonly<{ job: string; instance: string }>[]
+    /** Whether the buckets of histograms are read too. */
+    comparesBuckets: boolean
   }>
 
 /**

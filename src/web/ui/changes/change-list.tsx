@@ -14,16 +14,24 @@ type Props = Readonly<{
   /** '' for all series. */
   selector: string
   range: Range
+  /** The job of the alert that the list is about. */
+  aboutJob?: string | undefined
   /** Further rows open on a click. */
   shownMax: number
   /** Called when the user drags over one of the graphs. */
   choose: (startMs: number, endMs: number) => void
 }>
 
-export function ChangeList({ selector, range, shownMax, choose }: Props) {
+export function ChangeList({ selector, range, aboutJob, shownMax, choose }: Props) {
   const [isWhole, setWhole] = useState(false)
   const { start, end } = inSeconds(range)
-  const parameters = { 'match[]': selector === '' ? [] : selector, start, group: 'true', limit: String(rowsMax) }
+  const parameters = {
+    'match[]': selector === '' ? [] : selector,
+    start,
+    about_job: aboutJob ?? [],
+    group: 'true',
+    limit: String(rowsMax),
+  }
   const loaded = useApi<Changes>(changesApi, parameters, 0, { end })
   if (loaded.answer === null) return null
 

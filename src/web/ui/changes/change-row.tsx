@@ -7,7 +7,7 @@ import type { Point } from '../graphs/columns.ts'
 import { smallest } from '../graphs/extremes.ts'
 import { Sparkline } from '../graphs/sparkline.tsx'
 import { unitOfMetric } from '../graphs/unit-of.ts'
-import { capitalized, countText, queryLink, shortNumber } from '../text.ts'
+import { capitalized, clockText, countText, queryLink, shortNumber } from '../text.ts'
 import styles from './changes.module.css'
 
 type Props = Readonly<{ change: SeriesChange; changes: Changes; choose: (startMs: number, endMs: number) => void }>
@@ -15,7 +15,8 @@ type Props = Readonly<{ change: SeriesChange; changes: Changes; choose: (startMs
 export function ChangeRow({ change, changes, choose }: Props) {
   const { metric, group } = change
   const text = formatOf(change)
-  const sentence = capitalized(changeSentence(change, changes, text))
+  const bound = formatOf({ ...change, quantity: 'mean' })
+  const sentence = capitalized(changeSentence(change, changes, { value: text, bound, time: clockText }))
 
   const { timesMs, startMs } = changes
   const firstMs = timesMs[0]!
@@ -31,6 +32,7 @@ export function ChangeRow({ change, changes, choose }: Props) {
         <p>
           {sentence}
           {group !== undefined && <span class="quiet">, and {countText(group.series - 1)} similar series</span>}
+          {change.isOfMonitoring === true && <span class="quiet">. It ranks last, as a part of the monitoring</span>}
         </p>
         <Labels labels={metric} without={['__name__']} />
       </div>
@@ -42,6 +44,7 @@ export function ChangeRow({ change, changes, choose }: Props) {
 }
 
 function formatOf({ metric, quantity }: SeriesChange): (value: number) => string {
+  if (quantity === 'tail') return (value) => withUnit(value, 'percentunit')
   const name = quantity === 'observations' ? '' : (metric['__name__'] ?? '')
   const unit = unitOfMetric(name, { isRate: quantity === 'rate' || quantity === 'observations' })
   if (unit === 'count:/s') return (value) => `${shortNumber(value, 3)}/s`
@@ -70,6 +73,7 @@ function linkOf({ metric, group, quantity }: SeriesChange, { startMs, endMs, bas
     rate: rate(),
     mean: `${rate('_sum')} / ${rate('_count')} or histogram_avg(${rate()})`,
     observations: `${rate('_count')} or histogram_count(${rate()})`,
+    tail: `histogram_quantile(0.99, ${rate('_bucket')}) or histogram_quantile(0.99, ${rate()})`,
   }[quantity]
 
   const times = new URLSearchParams({

@@ -38,7 +38,12 @@ export function IncidentChanges({ incident, now }: { incident: ListedIncident; n
         )}
       </div>
       <LoadBoundary>
-        <ChangeList {...{ selector, range }} shownMax={5} choose={(startMs, endMs) => setChosen({ startMs, endMs })} />
+        <ChangeList
+          {...{ selector, range }}
+          aboutJob={incident.labels['job']}
+          shownMax={5}
+          choose={(startMs, endMs) => setChosen({ startMs, endMs })}
+        />
       </LoadBoundary>
       {chosen !== null && (
         <Button kind="link" onClick={() => setChosen(null)}>

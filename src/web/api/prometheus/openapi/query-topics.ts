@@ -38,6 +38,10 @@ export const queries: ApiTopic = {
         optional('match[]', 'Selectors of the series to compare. Default: all series.', listOf(text)),
         optional('limit', 'The most entries; 0 for no limit. Default: 100.', integer),
         optional('group', 'Whether similar series take one entry. Default: false.', flag),
+        optional(
+          'about_job',
+          "The job of the alert. The monitoring's own targets rank last, unless this is one of their jobs.",
+        ),
       ],
       response: data(typeNamed('Changes')),
     },

@@ -1,4 +1,5 @@
 // /api/promhive/changes: the series that behaved differently in a range of time than before it.
+import type { Cancellation } from '../../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { Matcher } from '../../../../core/model/matcher.ts'
 import { successBytes } from '../../edge/envelope.ts'
@@ -6,8 +7,9 @@ import type { Form } from '../../edge/form.ts'
 import type { Route } from '../../edge/routes.ts'
 import type { Edge } from '../backend.ts'
 import { booleanOf, durationOr, invalidParameter, limitOf, timeOf, wholeMs } from '../parameters.ts'
-import { queryOptions, type ChangesQuery } from '../query-routes.ts'
+import { queryOptions, type ChangesQuery, type QueryResponse } from '../query-routes.ts'
 import { matcherSets } from '../series-routes.ts'
+import { changesContext } from './changes-context.ts'
 
 const limitDefault = 100
 /** The default baseline is this many times as long as the range, but not shorter than `baselineMsMin`. */
@@ -39,10 +41,27 @@ export function changesRoute(edge: Edge): Route {
       const options = await queryOptions(edge, request, limit)
       // The limits of query-cost apply, but there is no estimate to show
       const cost = options.cost && { ...options.cost, isShown: false }
-      const query = { ...options, ...times, cost, selectors, isGrouped }
-      const { data, hold, warnings, infos } = await edge.backend.queries.changes(query, cancellation)
+      const context = await changesContext(edge.backend.targets, form.first('about_job'))
+      const query = { ...options, ...times, ...context, cost, selectors, isGrouped }
+      const { data, hold, warnings, infos } = await changesWithinLimits(edge, query, cancellation)
       return { ...successBytes(data, warnings, infos), hold }
     },
+  }
+}
+
+/** Buckets can be most of the series. If they exceed a limit, a ranking without them is better than none. */
+async function changesWithinLimits(
+  { backend: { queries } }: Edge,
+  query: Omit<ChangesQuery, 'comparesBuckets'>,
+  cancellation: Cancellation,
+): Promise<QueryResponse> {
+  try {
+    return await queries.changes({ ...query, comparesBuckets: true }, cancellation)
+  } catch (thrown) {
+    if (!(thrown instanceof PromhiveError && ['QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code))) throw thrown
+    const response = await queries.changes({ ...query, comparesBuckets: false }, cancellation)
+    const warning = 'the buckets of histograms were not compared, because they exceed a limit: select fewer series'
+    return { ...response, warnings: [...response.warnings, warning] }
   }
 }
 

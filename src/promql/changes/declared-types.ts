@@ -1,0 +1,61 @@
+// The types that targets and senders have declared, in a form that is small enough to travel with each leaf.
+import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
+import { metricTypeLabel, type MetricType } from '../../core/model/metadata.ts'
+
+export type DeclaredKind = 'counter' | 'gauge'
+export type Declaration = Readonly<{ job: string; metric: string; type: MetricType }>
+
+/** Plain data. Only a metric about which jobs disagree has an entry for each job. */
+export type DeclaredTypes = readonly (readonly [metric: string, kind: DeclaredKind, job?: string])[]
+
+/** The encoded size of an entry besides its texts. */
+const entryCharacters = 12
+
+/** The series that has the name of a summary is one of its quantiles. The parts of histograms are known by name. */
+function kindOf(type: string): DeclaredKind | null {
+  if (type === 'counter') return 'counter'
+  return type === 'gauge' || type === 'info' || type === 'stateset' || type === 'summary' ? 'gauge' : null
+}
+
+/** Above `charactersMax`, the types that the names also suggest are left out first. */
+export function declaredTypesOf(declarations: readonly Declaration[], charactersMax: number): DeclaredTypes {
+  const entries: DeclaredTypes[number][] = []
+  for (const [metric, all] of Map.groupBy(declarations, (one) => one.metric)) {
+    const common = commonKind(all)
+    if (common !== null) {
+      entries.push([metric, common])
+      continue
+    }
+    for (const [job, ofJob] of Map.groupBy(all, (one) => one.job)) {
+      const kind = commonKind(ofJob)
+      if (kind !== null) entries.push([metric, kind, job])
+    }
+  }
+
+  const fitsName = ([metric, kind]: DeclaredTypes[number]): boolean =>
+    /_(total|count|sum)$/.test(metric) === (kind === 'counter')
+  entries.sort((a, b) => Number(fitsName(a)) - Number(fitsName(b)))
+  let characters = 0
+  for (const [i, [metric, , job = '']] of entries.entries()) {
+    characters += metric.length + job.length + entryCharacters
+    if (characters > charactersMax) return entries.slice(0, i)
+  }
+  return entries
+}
+
+function commonKind(declarations: readonly Declaration[]): DeclaredKind | null {
+  const kind = kindOf(declarations[0]!.type)
+  return declarations.every(({ type }) => kindOf(type) === kind) ? kind : null
+}
+
+/** Returns a function that gives the declared kind of a series, or null if it has none. */
+export function kindLookup(types: DeclaredTypes): (labels: Labels) => DeclaredKind | null {
+  const byMetric = Map.groupBy(types, ([metric]) => metric)
+  return (labels) => {
+    const name = metricName(labels)
+    // The parts of a summary also have its type as their label
+    const labelled = labelValue(labels, metricTypeLabel)
+    if (labelled === 'counter' || labelled === 'gauge') return labelled
+    return byMetric.get(name)?.find(([, , job]) => job === undefined || job === labelValue(labels, 'job'))?.[1] ?? null
+  }
+}

@@ -1,0 +1,36 @@
+// Presents a native histogram as a few classic buckets, so that tails.ts treats both kinds alike.
+import { usesCustomBuckets } from '../../core/model/histogram-arithmetic.ts'
+import { BucketList } from '../../core/model/histogram-buckets.ts'
+import type { Histogram } from '../../core/model/histogram.ts'
+
+const boundsMax = 16
+const buckets = new BucketList()
+
+/** The highest bounds above which there are observations, ascending. Those of exponential buckets are powers of two. */
+export function upperBoundsOf(histogram: Histogram): number[] {
+  const bounds = new Set<number>()
+  buckets.fill(histogram)
+  for (let i = 0; i < buckets.length; i++) {
+    const lower = buckets.lower[i]!
+    if (lower > 0 && lower < Infinity && buckets.counts[i]! > 0)
+      bounds.add(usesCustomBuckets(histogram) ? lower : 2 ** Math.floor(Math.log2(lower)))
+  }
+  return [...bounds].slice(-boundsMax)
+}
+
+/** Writes the number of observations up to bound b to `into[offset + b * stride]`. */
+export function writeCumulativeCounts(
+  histogram: Histogram,
+  bounds: readonly number[],
+  into: Float64Array,
+  offset: number,
+  stride: number,
+): void {
+  buckets.fill(histogram)
+  let count = 0
+  let i = 0
+  for (let b = 0; b < bounds.length; b++) {
+    for (; i < buckets.length && buckets.upper[i]! <= bounds[b]!; i++) count += buckets.counts[i]!
+    into[offset + b * stride] = count
+  }
+}

@@ -1,0 +1,55 @@
+// Finds a rise of the share of a histogram's observations that are above one of its bounds. If 3 % of the requests
+// become slow, the 99th percentile can double while the mean hardly moves.
+import type { Comparison } from './comparison.ts'
+import { averageOf, scoreOf } from './score.ts'
+
+/** `levels` are the rates of the observations up to the bound. */
+export type Bucket = Readonly<{ bound: number; levels: Float64Array }>
+/** `levels` are the shares of the observations above the bound. */
+export type Tail = Readonly<{ bound: number; levels: Float64Array; score: number }>
+
+/** Larger shares are no tail. If most observations cross a bound, the mean shows whether they have moved far. */
+const sharesMax = { before: 0.1, during: 0.5 }
+/** Is added to the unit of the score, so that a share must rise by about one percentage point to stand out. */
+const shareUnit = 0.003
+/** A few slow requests of a quiet service are chance. The excess must be this many, and this many deviations. */
+const excessMin = { observations: 10, deviations: 4 }
+
+/**
+ * The tail with the highest score; null if none has grown.
+ * @param counts the rates of all observations.
+ */
+export function grownTail(buckets: readonly Bucket[], counts: Float64Array, comparison: Comparison): Tail | null {
+  let best: Tail | null = null
+  // Of bounds with the same share, the highest says most
+  for (const bucket of buckets.toSorted((a, b) => b.bound - a.bound)) {
+    if (!hasGrown(bucket.levels, counts, comparison)) continue
+    const levels = counts.map((count, k) => (count > 0 ? Math.max(0, 1 - bucket.levels[k]! / count) : NaN))
+    const score = scoreOf(levels, comparison, shareUnit) ?? 0
+    if (score > (best?.score ?? 0)) best = { bound: bucket.bound, levels, score }
+  }
+  return best
+}
+
+function hasGrown(below: Float64Array, counts: Float64Array, comparison: Comparison): boolean {
+  const { baselineSteps, steps, startMs, endMs } = comparison
+  const before = shareAbove(below, counts, 0, baselineSteps)
+  const during = shareAbove(below, counts, baselineSteps, steps)
+  if (!(before <= sharesMax.before && during <= sharesMax.during)) return false
+
+  const observations = (averageOf(counts, baselineSteps, steps)! * (endMs - startMs)) / 1000
+  const excess = (during - before) * observations
+  return excess >= Math.max(excessMin.observations, excessMin.deviations * Math.sqrt(before * observations))
+}
+
+/** The share in the steps [from, to) that have both rates; NaN without observations. */
+function shareAbove(below: Float64Array, counts: Float64Array, from: number, to: number): number {
+  let above = 0
+  let all = 0
+  for (let k = from; k < to; k++) {
+    if (Number.isNaN(counts[k]! - below[k]!)) continue
+    above += counts[k]! - below[k]!
+    all += counts[k]!
+  }
+  return Math.max(0, above / all)
+}

@@ -1,0 +1,28 @@
+// What the metadata of targets and senders says about the series that "what changed" compares.
+import { labelValue } from '../../../../core/model/labels.ts'
+import type { ChangesQuery } from '../query-routes.ts'
+import type { TargetsBackend } from '../target-routes.ts'
+
+/** Promhive, Prometheus and Alertmanager expose one of these, whatever their jobs are called. */
+const monitoringMetrics = ['prometheus_build_info', 'alertmanager_build_info']
+
+/** @param aboutJob if it is a job of the monitoring, no targets rank last. */
+export async function changesContext(
+  targets: TargetsBackend,
+  aboutJob: string,
+): Promise<Pick<ChangesQuery, 'declarations' | 'lastTargets'>> {
+  const [scraped, written, ...monitoring] = await Promise.all([
+    targets.jobMetadata(''),
+    targets.writtenMetadata(''),
+    ...monitoringMetrics.map((metric) => targets.metadata(metric)),
+  ])
+  const declarations = [...scraped, ...written].flatMap(({ target, entries }) =>
+    entries.map(({ metric, type }) => ({ job: labelValue(target, 'job'), metric, type })),
+  )
+
+  const own = monitoring
+    .flat()
+    .filter(({ target, entries }) => entries.length > 0 && labelValue(target, 'job') !== '')
+    .map(({ target }) => ({ job: labelValue(target, 'job'), instance: labelValue(target, 'instance') }))
+  return { declarations, lastTargets: own.some(({ job }) => job === aboutJob) ? [] : own }
+}
