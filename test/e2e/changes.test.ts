@@ -132,6 +132,9 @@ it.skipIf(missingPrograms('chromium'))('is on the command line and on the pages'
   await expectAccessible(page)
   await screenshot(page, 'changes-of-incident', { fullPage: true })
 
+  await page.goto(`${server.url}/alert?alertname=Up&instance=web1:80&job=shop`)
+  await eventually(names).toEqual(['cpu_seconds_total', 'wait_seconds'])
+
   await page.goto(`${server.url}/query?g0.expr=queue&g0.tab=graph&g0.range_input=20m`)
   const { x, y, width } = await boxInView(page.locator('.u-over'))
   await page.mouse.move(x + width * 0.5, y + 40)

@@ -190,6 +190,30 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await eventually(later).toMatch(/Alerts\s+\?/)
   })
 
+  it('has one banner while the server does not respond', async () => {
+    await page.clock.install()
+    await open('overview')
+    await loaded()
+    await page.route(api, () => {})
+    await eventually(later).toMatch(/cannot be reached.*Outdated: it last responded at[^]*missing or outdated/)
+    await later()
+    expect((await text()).match(/Outdated/g)).toHaveLength(1)
+    expect(await page.getByRole('alert').allInnerTexts()).toEqual([])
+    await eventually(() =>
+      section('Machines')
+        .getByRole('table')
+        .evaluate((table) => table.closest('section > *').computedStyleMap().get('opacity').value),
+    ).toBe(0.55)
+    await pictures('outage')
+  })
+
+  it('begins with a range that a new server can fill', async () => {
+    for (const path of ['overview', 'dashboard?uid=promhive-machine']) {
+      await open(path)
+      await eventually(() => page.getByRole('button', { name: /^Time range/ }).innerText()).toMatch(/Last \d+ minutes/)
+    }
+  })
+
   it('withdraws good news when it cannot be confirmed, and refreshes while a word is selected', async () => {
     await page.clock.install()
     let isFailing = false

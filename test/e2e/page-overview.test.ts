@@ -146,6 +146,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
       [region('Sites'), 0.25, `${await direct('probe_duration_seconds')} s`],
     ])
       await eventually(() => valueAt(place, share)).toBe(value)
+    await eventually(async () => (await texts(region('Dashboards').getByRole('link')))[1]).toBe('Job backup')
     await screenshot(page, 'overview-values')
     await expectAccessible(page)
   })
@@ -154,6 +155,8 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await page.goto(`${server.url}/overview`)
     await region('Summary').getByRole('link', { name: 'Targets down 1' }).click()
     await page.getByRole('row', { name: 'db-1:81' }).waitFor()
+    await page.goto(`${server.url}/targets`)
+    await page.getByText('The overview counts 3 targets. This page leaves out 3').waitFor()
   })
 
   it('moves the focus to the next page, and returns to the scroll position of the link', async () => {

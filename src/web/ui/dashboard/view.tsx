@@ -17,6 +17,7 @@ import { SwitchedOff } from '../parts/switched-off.tsx'
 import { nowMs, whileVisible, useNow } from '../server/clock.ts'
 import { useOutage } from '../server/outage.ts'
 import { zoneNamed, clockText, setDashboardCalendar, zoneText } from '../text.ts'
+import { useFirstRange } from '../time/first-range.ts'
 import { resolveRange, useTimeRange, type TimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
 import { durationMs } from '../time/times.ts'
@@ -57,7 +58,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const mode = useDisplayMode(parameters, leaveKiosk)
 
   // Only the normal page takes over the time range from the previous page. Other modes follow their URL
-  const [range, setRange] = useTimeRange(dashboard, mode === '')
+  const [range, setRange] = useTimeRange(useFirstRange(dashboard, dashboard.isOwn), mode === '')
   const { from, to } = range
   const refresh = parameters.get('refresh') ?? dashboard.refresh
   const { shown, loadedAtMs, again } = useShownTime(range, refresh, dashboard)

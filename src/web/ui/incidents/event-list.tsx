@@ -86,15 +86,24 @@ type Props = Readonly<{
   /** Further events open on a click. */
   shownMax?: number
   /** Which events are shown until then. Default: the first. */
-  keeps?: 'first' | 'last'
+  keeps?: 'first' | 'last' | Readonly<{ nearestToMs: number }>
 }>
+
+/** The events keep their order. */
+function fewOf(events: readonly ShownEvent[], count: number, keeps: NonNullable<Props['keeps']>): ShownEvent[] {
+  if (keeps === 'first') return events.slice(0, count)
+  if (keeps === 'last') return events.slice(-count)
+  const distanceOf = ({ atMs }: ShownEvent): number => Math.abs(atMs - keeps.nearestToMs)
+  const nearest = new Set(events.toSorted((a, b) => distanceOf(a) - distanceOf(b)).slice(0, count))
+  return events.filter((event) => nearest.has(event))
+}
 
 export function EventList({ events, dayMs, shownMax = Infinity, keeps = 'first' }: Props) {
   const [isWhole, setWhole] = useState(false)
   if (events.length === 0) return null
   // The button takes the room of one or two events
   const isLong = events.length > shownMax + 2
-  const few = keeps === 'first' ? events.slice(0, shownMax) : events.slice(-shownMax)
+  const few = fewOf(events, shownMax, keeps)
   return (
     <>
       <ol class={styles.events}>

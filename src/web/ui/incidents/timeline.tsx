@@ -82,7 +82,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
       {after.length > 0 && <h3 class={styles.phase}>Afterwards</h3>}
       <EventList events={after} dayMs={startMs} />
       {elsewhere.length > 0 && <h3 class={styles.phase}>Elsewhere at that time</h3>}
-      <EventList events={elsewhere} dayMs={startMs} shownMax={6} />
+      <EventList events={elsewhere} dayMs={startMs} shownMax={6} keeps={{ nearestToMs: startMs }} />
       {[...(incident.isTimelineShortened ? [shortenedTimelineNote] : []), ...notes].map((note) => (
         <p key={note} class="hint small">
           {note}

@@ -148,6 +148,11 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     latest !== undefined,
     async () => (await import('../incidents/shortly-before.tsx')).ShortlyBefore,
   )
+  const active = latest?.endMs === null ? latest : undefined
+  const Changes = useLaterIf(
+    active !== undefined,
+    async () => (await import('../changes/incident-changes.tsx')).IncidentChanges,
+  )
   const side = (
     <>
       <Card title="Who was notified">
@@ -214,6 +219,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
             )}
           </GraphCard>
         )}
+        {active !== undefined && Changes && <Changes key={active.id} incident={active} now={now} />}
       </DetailsLayout>
     </>
   )

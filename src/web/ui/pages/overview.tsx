@@ -1,32 +1,29 @@
 // /overview, the start page: what is wrong now, what has changed, and the next step while the setup is incomplete.
-import { LayoutDashboard } from 'lucide'
-import type { ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
-import { LinkButton } from '../design/button.tsx'
+import { isInformational } from '../alerts/severity.ts'
 import { PageHeader } from '../design/page-header.tsx'
 import { useSampledRange } from '../graphs/sampled-range.ts'
 import { useLater } from '../navigation/later.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
-import { formOf } from '../server/api.ts'
 import { isTenant } from '../server/caller.ts'
 import { nowMs, useNow } from '../server/clock.ts'
-import { useApi, useApiState } from '../server/load.ts'
+import { useApiState } from '../server/load.ts'
+import { useFirstRange } from '../time/first-range.ts'
 import { resolveRange, useTimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
+import { Dashboards } from './overview/dashboards.tsx'
 import { DownTargets } from './overview/down-targets.tsx'
 import { Firing, useAlerts } from './overview/firing.tsx'
 import { Machines, useMachines } from './overview/machines.tsx'
 import { NextStep } from './overview/next-step.tsx'
 import styles from './overview/overview.module.css'
-import { NoRows, OverviewSection } from './overview/section.tsx'
+import { OverviewSection } from './overview/section.tsx'
 import { Sites, useSites } from './overview/sites.tsx'
 import { Summary } from './overview/summary.tsx'
 import { isTrial } from '../navigation/address.ts'
 
-const dashboardsMax = 12
-
 export default function OverviewPage() {
-  const [chosen, choose] = useTimeRange({ from: 'now-1h', to: 'now' })
+  const [chosen, choose] = useTimeRange(useFirstRange({ from: 'now-1h', to: 'now' }))
   const { startMs, endMs } = resolveRange(chosen, nowMs())
   // Graphs of more than six hours are refreshed less often: they cost more, and change more slowly
   const range = useSampledRange(chosen, choose, useNow(endMs - startMs > 6 * 3_600_000 ? 120_000 : 30_000))
@@ -41,6 +38,10 @@ export default function OverviewPage() {
   const Services = useLater(async () => (await import('./overview/services.tsx')).Services)
 
   const counts = targets.answer?.data.counts
+  const troubledJobs = [
+    ...alerts.firing.map(({ alert }) => alert.labels).filter((labels) => !isInformational(labels)),
+    ...(targets.answer?.data.pools ?? []).flatMap((pool) => pool.targets.map(({ labels }) => labels)),
+  ].flatMap((labels) => labels['job'] ?? [])
   return (
     <>
       <PageHeader title="Overview">
@@ -67,7 +68,7 @@ export default function OverviewPage() {
           <div class={styles.side}>
             {Changes && <Changes chosen={chosen} range={range} />}
             <OverviewSection title="Dashboards" aside={<a href="dashboards">All dashboards</a>}>
-              <Dashboards />
+              <Dashboards troubledJobs={troubledJobs} />
             </OverviewSection>
           </div>
           <div>
@@ -78,24 +79,5 @@ export default function OverviewPage() {
         </div>
       </div>
     </>
-  )
-}
-
-function Dashboards() {
-  const all = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', {}, 30_000).answer?.data
-  if (all?.length === 0) return <NoRows>Dashboards appear with the first samples.</NoRows>
-  return (
-    <div class={styles.shortcuts}>
-      {all?.slice(0, dashboardsMax).map(({ uid, title }) => (
-        <LinkButton
-          key={uid}
-          isSmall
-          icon={uid.startsWith('job:') ? undefined : LayoutDashboard}
-          href={`dashboard?${formOf({ uid }).toString()}`}
-        >
-          {title}
-        </LinkButton>
-      ))}
-    </div>
   )
 }

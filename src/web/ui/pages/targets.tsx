@@ -1,7 +1,7 @@
 // /targets: the health of all targets, errors grouped by reason, then all pools with their targets.
 // The server filters and counts targets, because there may be a hundred thousand.
 import { Crosshair, SearchX } from 'lucide'
-import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
+import type { SeriesData, TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Filter } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'
@@ -15,8 +15,9 @@ import { ShareBar } from '../parts/share-bar.tsx'
 import { isTenant } from '../server/caller.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { countText, durationText } from '../text.ts'
+import { countText, durationText, queryLink } from '../text.ts'
 import { AddTarget } from './overview/add-target.tsx'
+import { counted } from './overview/headline.ts'
 import { Sites, useSites } from './overview/sites.tsx'
 import { ChosenPool } from './targets/chosen-pool.tsx'
 import { healthShares, PoolCard, sizeOf } from './targets/pool-card.tsx'
@@ -39,6 +40,10 @@ export default function TargetsPage() {
   const [shownPools, morePools] = useFirst(pools, 50, 200)
   const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
   const isFiltered = pool !== '' || search !== '' || health.length > 0
+  // The overview also counts the targets of agents, which have only their series here
+  const hasTotal = flags?.['agent'] === 'false' && !isFiltered
+  const total = useApi<SeriesData>(hasTotal ? 'api/v1/query' : '', { query: 'count(up)' }, 10_000).answer?.data
+  const others = hasTotal && answer !== null ? Number(total?.result[0]?.value?.[1] ?? 0) - sizeOf(counts) : 0
   return (
     <>
       <PageHeader title="Targets" />
@@ -58,6 +63,13 @@ export default function TargetsPage() {
       </div>
       {answer !== null && pools.length > 0 && (
         <Figures of={answer.data} sitesDown={listedSites.length} sites={sites.all.length} />
+      )}
+      {others > 0 && (
+        <p class="hint">
+          The overview counts <a href={queryLink('up', 'table')}>{counted(sizeOf(counts) + others, 'target')}</a>. This
+          page leaves out {countText(others)} that {others === 1 ? 'is' : 'are'} not scraped here, such as those of
+          agents.
+        </p>
       )}
       <Sites loaded={sites.loaded} all={listedSites} />
       {reasons.length > 0 && (

@@ -44,11 +44,14 @@ function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
       {[...warnings.values()].map((text) => (
         <Notice key={text}>Warning: {text}</Notice>
       ))}
-      {failed.length > 0 ? (
+      {failed.length > 0 && outage !== '' ? (
+        // The banner at the top has the cause and the time. A hidden mark still dims what follows it
+        <p class={classes('hint', outdated)} hidden={failed.every(({ state }) => state === 'outdated')}>
+          Data is missing.
+        </p>
+      ) : failed.length > 0 ? (
         <Notice kind="bad" class={outdated}>
-          {/* During an outage, the banner at the top has the cause */}
-          <b>{title}</b>{' '}
-          {outage === '' && [...new Set(failed.map(({ problem }) => sentence(problem)))].slice(0, 3).join(' ')}{' '}
+          <b>{title}</b> {[...new Set(failed.map(({ problem }) => sentence(problem)))].slice(0, 3).join(' ')}{' '}
           <Button kind="link" onClick={() => failed.forEach(({ again }) => again())}>
             Try again
           </Button>

@@ -7,6 +7,7 @@ import { late } from '../server/loader.ts'
 import { setOutage } from '../server/outage.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
 import { Notice } from '../design/notice.tsx'
+import { clockText } from '../text.ts'
 import styles from './notices.module.css'
 
 type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[]; manual?: ManualTopic }>
@@ -16,7 +17,8 @@ type Replay = Readonly<{ min: number; max: number; current: number }>
 const reloadFailed: ManualTopic = 'runbook-server#a-reload-has-failed'
 
 export function Notices({ path }: Readonly<{ path: string }>) {
-  const { answer, problem: cause } = useApiState<readonly ServerNotice[]>(path, {}, 5_000)
+  const loaded = useApiState<readonly ServerNotice[]>(path, {}, 5_000)
+  const { answer, problem: cause } = loaded
   // This request takes the server no time
   const problem = cause === late ? unreachable : cause
   const notices = answer?.data.filter(({ active }) => active) ?? []
@@ -24,7 +26,11 @@ export function Notices({ path }: Readonly<{ path: string }>) {
   useEffect(() => setOutage(problem), [problem])
   return (
     <div role="status" class={problem === '' ? '' : styles.outage}>
-      {problem !== '' && <Notice isOutage>{problem}</Notice>}
+      {problem !== '' && (
+        <Notice isOutage>
+          {problem} {loaded.state === 'outdated' && <b>Outdated: it last responded at {clockText(loaded.atMs)}.</b>}
+        </Notice>
+      )}
       {problem === '' &&
         notices.map(({ text, details, manual }) => (
           <Notice key={text} manual={manual}>
