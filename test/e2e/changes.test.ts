@@ -78,6 +78,13 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 240_000 }, () =
     }))
       expect((await ask({ [name]: value })).error).toContain(`invalid parameter "${name}"`)
 
+    const buckets = ['1', '2', '3'].map((le) =>
+      series({ __name__: 'wait_seconds_bucket', le, tenant_id: 'shop' }, 1, 1),
+    )
+    await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(buckets)) })
+    const limited = await ask({ max_series: '12' })
+    expect([rowsOf(limited), limited.warnings]).toEqual([expected, [expect.stringContaining('buckets')]])
+
     await hive.nodes[1].process.stop('SIGKILL')
     await expect.poll(async () => (await ask()).warnings?.join(), { timeout: 120_000 }).toMatch(/partial response/)
     expect((await ask({ partial_response: 'false' })).status).toBe('error')
@@ -126,7 +133,7 @@ it.skipIf(missingPrograms('chromium'))('is on the command line and on the pages'
   const card = page.getByRole('region', { name: 'What changed' })
   const names = () => card.getByRole('link').allInnerTexts()
   await eventually(names).toEqual(['cpu_seconds_total', 'wait_seconds'])
-  expect(await card.innerText()).toMatch(/The rate rose from [\d.]+% to .*%, and 7 similar series/)
+  expect(await card.innerText()).toMatch(/The rate rose from 2% to 95% at about [\d: -]+, and 7 similar series/)
   await card.getByRole('button', { name: 'Everything' }).click()
   await eventually(names).toContain('queue')
   await expectAccessible(page)

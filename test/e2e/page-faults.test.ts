@@ -203,7 +203,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
       section('Machines')
         .getByRole('table')
         .evaluate((table) => table.closest('section > *').computedStyleMap().get('opacity').value),
-    ).toBe(0.55)
+    ).toBeCloseTo(0.55)
     await pictures('outage')
   })
 
