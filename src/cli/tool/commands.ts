@@ -163,9 +163,13 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     check,
     'dashboards <paths...>',
     'Lists the settings of Grafana dashboards that Promhive does not apply.',
-    async (paths: string[], flags: CheckFlags) =>
-      (await import('./check/dashboards.ts')).checkDashboards(paths, flags, io),
-  ).option('--lint-fatal', 'exit with status 3 if there are any', false)
+    async (paths: string[], { lintFatal, queries }: CheckFlags & Readonly<{ queries: boolean }>) => {
+      const { checkDashboards } = await import('./check/dashboards.ts')
+      return checkDashboards(paths, { lintFatal, queryFeatures: queries ? features() : undefined }, io)
+    },
+  )
+    .option('--queries', "also list panels' queries that are not PromQL, such as those in MetricsQL", false)
+    .option('--lint-fatal', 'exit with status 3 if there are any', false)
   verb(
     check,
     'retention <files...>',

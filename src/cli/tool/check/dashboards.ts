@@ -3,17 +3,23 @@
 // applied.
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
+import type { PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
+import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { dashboardOf } from '../../../web/dashboards/dashboard.ts'
 import { documentsOf, encodingProblem } from '../../../web/dashboards/documents.ts'
 import { dashboardFiles, decodeDashboardFile } from '../../../server/dashboard-files.ts'
+import { expressionProblem } from './expression-problem.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
+
+/** With `queryFeatures`, queries that are not PromQL are remarks too. */
+export type DashboardChecks = Readonly<{ lintFatal: boolean; queryFeatures?: PromqlFeatures | undefined }>
 
 /** @param paths files, or directories as for --web.dashboards. */
 export function checkDashboards(
   paths: readonly string[],
-  { lintFatal }: Readonly<{ lintFatal: boolean }>,
+  { lintFatal, queryFeatures }: DashboardChecks,
   io: CheckIo,
 ): ExitCode {
   let hasFailed = false
@@ -25,7 +31,7 @@ export function checkDashboards(
       io.print(`Checking ${path}`)
       if (stat.size > limits.dashboardBytesMax)
         throw new Error(`it has ${stat.size} bytes, and the limit is ${limits.dashboardBytesMax}`)
-      hasRemarks = printRemarks(path, io) || hasRemarks
+      hasRemarks = printRemarks(path, queryFeatures, io) || hasRemarks
     } catch (thrown) {
       io.printError(`  FAILED: ${messageOf(thrown)}`)
       hasFailed = true
@@ -45,7 +51,7 @@ function filesIn(directory: string): readonly string[] {
 }
 
 /** Prints the remarks on all dashboards of a file, and returns whether there are any. */
-function printRemarks(file: string, io: CheckIo): boolean {
+function printRemarks(file: string, queryFeatures: PromqlFeatures | undefined, io: CheckIo): boolean {
   // Text from the file must not begin a line of a CI log, or control the terminal
   const print = (line: string): void => io.print(line.replace(/\p{Cc}/gu, ' '))
 
@@ -65,7 +71,9 @@ function printRemarks(file: string, io: CheckIo): boolean {
       panels: all,
     } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
     const panels = all.filter(({ kind }) => kind !== 'row')
-    const remarked = panels.filter((panel) => panel.missing !== '')
+    const remarked = panels
+      .map((panel) => ({ panel, remarks: remarksOn(panel, queryFeatures) }))
+      .filter(({ remarks }) => remarks.length > 0)
     if (remarked.length === 0 && missing === '') {
       print(`  SUCCESS: "${title}": ${panels.length} panels found`)
       continue
@@ -73,7 +81,18 @@ function printRemarks(file: string, io: CheckIo): boolean {
     hasRemarks = true
     print(`  WARNING: "${title}": ${remarked.length} of ${panels.length} panels have remarks`)
     if (missing !== '') print(`    dashboard: ${missing}`)
-    for (const panel of remarked) print(`    ${panel.path} "${panel.title}": ${panel.missing}`)
+    for (const { panel, remarks } of remarked)
+      for (const remark of remarks) print(`    ${panel.path} "${panel.title}": ${remark}`)
   }
   return hasRemarks
+}
+
+function remarksOn({ missing, queries }: PanelData, queryFeatures: PromqlFeatures | undefined): string[] {
+  const remarks = missing === '' ? [] : [missing]
+  if (queryFeatures === undefined) return remarks
+  for (const { expr } of queries) {
+    const problem = expressionProblem(expr, queryFeatures)
+    if (problem !== null) remarks.push(`not PromQL (${problem}): ${expr}`)
+  }
+  return remarks
 }
