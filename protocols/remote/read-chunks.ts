@@ -18,6 +18,8 @@ import { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 export const chunkedContentType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse'
 
+const frameSizeBytesMax = 5
+
 export type ReadChunk = Readonly<{ minTime: number; maxTime: number; encoding: number; bytes: Uint8Array }>
 export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ReadChunk[] }>
 
@@ -80,6 +82,24 @@ export function decodeFrames(bytes: Uint8Array, queries: number, frameBytesMax: 
     reader.end = bytes.length
   }
   return results
+}
+
+/**
+ * The length of the complete frames with which a part of a response begins. Throws PromhiveError DECODE for a frame
+ * beyond the limit.
+ */
+export function wholeFramesLength(bytes: Uint8Array, frameBytesMax: number): number {
+  const reader = new ProtoReader(bytes)
+  let length = 0
+  // No frame is shorter than the longest encoding of a size, so a size that is read is complete
+  while (bytes.length - length >= frameSizeBytesMax) {
+    reader.at = length
+    const size = reader.uint64()
+    if (size > frameBytesMax) throw reader.problem(`a frame of ${size} bytes, limit ${frameBytesMax}`, 0)
+    if (reader.at + 4 + size > bytes.length) break
+    length = reader.at + 4 + size
+  }
+  return length
 }
 
 function readFrame(reader: ProtoReader, results: { labels: Labels; chunks: ReadChunk[] }[][]): void {

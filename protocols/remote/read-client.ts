@@ -36,6 +36,14 @@ const requestType = protoFile(`
   }
 `)('ReadRequest')
 
+/** The headers of every request. */
+export const readRequestHeaders = {
+  'content-encoding': 'snappy',
+  'accept-encoding': 'snappy',
+  'content-type': 'application/x-protobuf',
+  'x-prometheus-remote-read-version': '0.1.0',
+} as const
+
 /** Returns the compressed request, which prefers chunks to samples. */
 export function encodeReadRequest(queries: readonly AskedQuery[]): Uint8Array {
   const messages = queries.map((query) => ({

@@ -34,7 +34,7 @@ data-directory: [*services, cluster/embedded/log-format.ts, src/storage]
 bucket: [src/core, protocols/http, protocols/bus/history-messages.ts, src/promql/kernels, src/config, src/storage/tsdb]
 # And so a data directory
 offline:
-  [
+  &offline [
     src/core,
     protocols/exposition,
     src/promql/parse,
@@ -44,3 +44,4 @@ offline:
     src/storage/shards,
     src/storage/data-directory,
   ]
+offline/import: [*offline, protocols/remote, src/promql/print.ts, src/storage/offline, src/storage/query/remote-read]

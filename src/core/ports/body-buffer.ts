@@ -102,6 +102,8 @@ export class BodyBuffer {
   length = 0
   /** Asked with the size of the body as it arrives, compressed or not. False makes the request fail with TOO_LARGE. */
   accepts: (bytes: number) => boolean = acceptsAll
+  /** True: gets a compressed body as it was sent, so that its owner can decompress it piece by piece. */
+  readonly takesCompressed: boolean = false
 
   constructor(memory: BodyMemory | null = null) {
     this.#memory = memory

@@ -8,6 +8,7 @@ import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { exitCodes } from '../check/io.ts'
 import {
   gather,
+  headerOption,
   httpConfigHelp,
   matchOption,
   readDuration,
@@ -171,7 +172,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
     .option('-q, --quiet', 'do not print the blocks', false)
     .addOption(new Option('--max-block-duration <duration>').argParser(readDuration).default(0).hideHelp())
     .addOption(new Option('--allow-incompatible-block-duration').default(false).hideHelp())
-  // The flags of `create-blocks-from` itself, which apply to both subcommands
+  // The flags of `create-blocks-from` itself, which apply to all subcommands
   const shared = (): CreateFlags => {
     type Given = {
       humanReadable: boolean
@@ -232,6 +233,26 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
     .option('--end <time>', 'RFC 3339 or Unix seconds, default three hours ago', '')
     .option('--output-dir <directory>', 'directory for the blocks', defaultDirectory)
     .option('--eval-interval <duration>', 'interval of groups without one', readDuration, 60_000)
+
+  verb(
+    create,
+    'url <url>',
+    'Imports samples from VictoriaMetrics, or from a server with remote read. Resumes if it is repeated.',
+    async (url: string, directory: string | undefined, flags: CreateFromUrlFlags) => {
+      const { createFromUrl } = await import('./create-from-url.ts')
+      const server = { url, httpConfigFile: flags['http.config.file'], headers: flags.header }
+      await createFromUrl({ ...shared(), ...flags, server, dataDirectory: directory ?? defaultDirectory }, io)
+      return exitCodes.success
+    },
+  )
+    .argument('[directory]', `data directory, default ${defaultDirectory}`)
+    .requiredOption('--start <time>', 'RFC 3339 or Unix seconds')
+    .option('--end <time>', 'RFC 3339 or Unix seconds, default the time at which this import first ran')
+    .addOption(matchOption().default([], 'all series'))
+    .option('--http.config.file <file>', httpConfigHelp, '')
+    .addOption(headerOption())
+    .option('--concurrency <count>', 'number of requests at a time, at most 16', readInteger, 1)
+    .option('--dry-run', 'only estimate the time and the disk space', false)
 }
 
 /** promtool's default, a path in Prometheus' source tree. */
@@ -247,5 +268,14 @@ type CreateRulesFlags = {
   end: string
   outputDir: string
   evalInterval: number
+  'http.config.file': string
+}
+type CreateFromUrlFlags = {
+  start: string
+  end?: string
+  match: string[]
+  header: Record<string, string>
+  concurrency: number
+  dryRun: boolean
   'http.config.file': string
 }

@@ -1,6 +1,6 @@
 // `tsdb export`: gives Prometheus all samples of a stopped server. This file locks the directories, and gives the new
 // blocks to their owner. The export itself is in src/storage/offline/export/.
-import { lchownSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { realpathSync } from 'node:fs'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { Room } from '../../../core/ports/disk-reserve.ts'
 import { makeDurableDirectory, type DiskLock } from '../../../core/ports/disk.ts'
@@ -15,6 +15,7 @@ import { isDense, readMeta } from '../../../storage/tsdb/block/meta.ts'
 import { hasHead } from '../../../storage/tsdb/wal-import/import-head.ts'
 import { newUlid, toolPorts, type ToolIo } from '../tool-io.ts'
 import { canShareFiles, copyBlock } from './copy.ts'
+import { giveToOwner } from './owner.ts'
 
 const { clock, disk } = toolPorts
 const histogramWarning =
@@ -58,7 +59,7 @@ export async function exportForPrometheus(
   }
 
   const blocks = blockNames(disk, target)
-  if (process.getuid?.() === 0) for (const ulid of blocks) giveToOwner(target, ulid)
+  for (const ulid of blocks) giveToOwner(target, `${target}/${ulid}`)
 
   const newBlocks = blocks.filter((ulid) => !earlierBlocks.has(ulid))
   if (newBlocks.some((ulid) => readMeta(disk, `${target}/${ulid}`).stats.numHistogramSamples > 0))
@@ -119,18 +120,4 @@ export function refuseHive(directory: string): void {
     'BAD_REQUEST',
     `cannot export ${directory}: a node of a hive may have only a part of the samples. ${remedy}`,
   )
-}
-
-/** Prometheus could not compact or expire a block that belongs to root. */
-function giveToOwner(directory: string, ulid: string): void {
-  const { uid, gid } = statSync(directory)
-  if (uid === 0) return
-
-  const block = `${directory}/${ulid}`
-  // Do not follow a symbolic link as root
-  if (realpathSync(block) !== block) return
-  // Contents come first, so that the new owner of a directory cannot replace them meanwhile
-  for (const entry of readdirSync(block, { recursive: true, withFileTypes: true }).reverse())
-    lchownSync(`${entry.parentPath}/${entry.name}`, uid, gid)
-  lchownSync(block, uid, gid)
 }

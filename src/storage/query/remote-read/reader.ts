@@ -17,8 +17,18 @@ import { SampleColumns } from '../../../core/model/samples.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Http, HttpClient } from '../../../core/ports/http.ts'
 import { chunkEncoding, decodeChunk, isChunkEncoding } from '../../tsdb/chunks/decode.ts'
-import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../../../protocols/remote/read-chunks.ts'
-import { decodeReadResponse, encodeReadRequest, type AskedQuery } from '../../../../protocols/remote/read-client.ts'
+import {
+  chunkedContentType,
+  decodeFrames,
+  type ChunkedSeries,
+  type ReadChunk,
+} from '../../../../protocols/remote/read-chunks.ts'
+import {
+  decodeReadResponse,
+  encodeReadRequest,
+  readRequestHeaders,
+  type AskedQuery,
+} from '../../../../protocols/remote/read-client.ts'
 import type { SeriesColumns } from '../../shards/shared/operations.ts'
 import { reservationOf } from '../../../core/base/query-memory/reservation.ts'
 import { ReservedBody } from '../../../core/ports/reserved-body.ts'
@@ -184,14 +194,7 @@ export class RemoteRead {
       ...query,
       matchers: [...query.matchers, ...added[i]!.map(([label, value]) => equals(label, value))],
     }))
-    const headers = {
-      ...options.headers,
-      'content-encoding': 'snappy',
-      'accept-encoding': 'snappy',
-      'content-type': 'application/x-protobuf',
-      'user-agent': userAgent,
-      'x-prometheus-remote-read-version': '0.1.0',
-    }
+    const headers = { ...options.headers, ...readRequestHeaders, 'user-agent': userAgent }
 
     const startedMs = clock.monotonicMs()
     const inFlight = this.#inFlight.labels(name, url)
@@ -253,12 +256,7 @@ export function decodeSeries(
   { startMs, endMs }: Pick<AskedQuery, 'startMs' | 'endMs'>,
 ): SeriesColumns {
   const columns = new SampleColumns()
-  for (const { encoding, bytes } of chunks) {
-    // The protocol has no dense chunks, so their number would mean something else
-    if (!isChunkEncoding(encoding) || encoding === chunkEncoding.dense)
-      throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)
-    decodeChunk(encoding, bytes, startMs, endMs, columns)
-  }
+  for (const chunk of chunks) decodeRemoteChunk(chunk, startMs, endMs, columns)
   const { length } = columns
   return {
     labels,
@@ -267,4 +265,17 @@ export function decodeSeries(
     values: new Float64Array(columns.bits.slice(0, length * 2).buffer),
     histograms: columns.histograms,
   }
+}
+
+/** Appends the samples in [startMs, endMs]. Throws PromhiveError DECODE. */
+export function decodeRemoteChunk(
+  { encoding, bytes }: ReadChunk,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+): void {
+  // The protocol has no dense chunks, so their number would mean something else
+  if (!isChunkEncoding(encoding) || encoding === chunkEncoding.dense)
+    throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)
+  decodeChunk(encoding, bytes, startMs, endMs, into)
 }

@@ -263,7 +263,8 @@ class RequestStream {
     const announced = this.#headers['content-length']
     const length = announced === undefined ? -1 : contentLength([announced])
     if (length > bytesMax) return this.fail(tooLarge(bytesMax))
-    if (isPacked(this.#headers['content-encoding'])) this.#packed = this.#body = packedMemory.buffer()
+    if (isPacked(this.#headers['content-encoding']) && !this.#body.takesCompressed)
+      this.#packed = this.#body = packedMemory.buffer()
     if (length > 0) this.#body.reserve(Math.min(length, 4 << 20))
   }
 

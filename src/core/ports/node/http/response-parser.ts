@@ -246,7 +246,7 @@ export class ResponseReader {
     this.keepAlive = this.#version >= 11 ? !connection.includes('close') : connection.includes('keep-alive')
     const length = contentLength(this.#all('content-length'))
     if (status === 204 || status === 304) return this.#finish()
-    if (isPacked(headers['content-encoding'])) this.body = this.packed
+    if (isPacked(headers['content-encoding']) && !this.#plain.takesCompressed) this.body = this.packed
     const encodings = this.#version >= 11 ? this.#all('transfer-encoding') : none
     if (encodings.length > 0) {
       // Like Go, accepts only one encoding, which wins over Content-Length

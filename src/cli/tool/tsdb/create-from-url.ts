@@ -1,0 +1,203 @@
+// `tsdb create-blocks-from url`: connects the parts in src/storage/offline/import/ to the network, the disk and the
+// terminal.
+import { mkdtempSync, realpathSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { pipeline, Readable } from 'node:stream'
+import { createGunzip } from 'node:zlib'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { Room, spareBytes } from '../../../core/ports/disk-reserve.ts'
+import { makeDurableDirectory, type DiskLock } from '../../../core/ports/disk.ts'
+import type { HttpClient } from '../../../core/ports/http.ts'
+import { isUnsent } from '../../../core/ports/http-request.ts'
+import { divideSelector } from '../../../storage/offline/import/divide-selector.ts'
+import { estimateImport } from '../../../storage/offline/import/estimate.ts'
+import { statusOf, waitForRetry } from '../../../storage/offline/import/failures.ts'
+import { addressOf, findSource } from '../../../storage/offline/import/find-source.ts'
+import type { RunBlockDependencies } from '../../../storage/offline/import/run-blocks.ts'
+import type { Source } from '../../../storage/offline/import/source.ts'
+import { lockFile, readImportState, Staging } from '../../../storage/offline/import/staging.ts'
+import { totalMs, uncovered, type TimeRange } from '../../../storage/offline/import/time-ranges.ts'
+import { WindowReader } from '../../../storage/offline/import/windows.ts'
+import { readStatedRetention } from '../../../storage/retention/stated-retention.ts'
+import { loginAdvice } from '../../init/local-service.ts'
+import { sizeText } from '../terminal-text.ts'
+import { newUlid, sleep, toolPorts, type ToolIo } from '../tool-io.ts'
+import { planImport, rangeOf, type ImportFlags, type ImportPlan } from './import-plan.ts'
+import { ImportReport, rangesText } from './import-report.ts'
+import { giveToOwner } from './owner.ts'
+import { warnOfRetention } from './retention-warnings.ts'
+
+export type ImportPorts = typeof toolPorts & Readonly<{ sleep(ms: number): Promise<void> }>
+type Context = Readonly<{ flags: ImportFlags; plan: ImportPlan; client: HttpClient; ports: ImportPorts; io: ToolIo }>
+
+/** Throws a PromhiveError that says what is missing. */
+export async function createFromUrl(
+  flags: ImportFlags,
+  io: ToolIo,
+  ports: ImportPorts = { ...toolPorts, sleep },
+): Promise<void> {
+  const plan = planImport(flags, io)
+  const nowMs = ports.clock.nowMs()
+  warnOfRetention(flags.dataDirectory, rangeOf(flags, nowMs, nowMs).startMs, io)
+  if (readStatedRetention(ports.disk, flags.dataDirectory) === null)
+    io.printError(unknownRetention(flags.dataDirectory))
+
+  const context = { flags, plan, client: ports.http.client(plan.http), ports, io }
+  try {
+    await (flags.dryRun ? estimate(context) : importInFolder(context))
+  } finally {
+    await context.client.close()
+  }
+}
+
+async function estimate(context: Context): Promise<void> {
+  const { flags, plan, ports, io } = context
+  const { disk, clock } = ports
+  const state = readImportState({ disk, directory: `${flags.dataDirectory}/${plan.folder}` }, clock.nowMs())
+  const missing = uncovered(rangeOf(flags, state.startedMs, clock.nowMs()), state.imported)
+  if (missing.length === 0) return io.print('An earlier run has read all of this time.')
+
+  const report = new ImportReport(missing, flags.quiet, clock, io)
+  const directory = mkdtempSync(`${tmpdir()}/promhive-import-`)
+  try {
+    const files = filesIn(directory, report, ports)
+    const reader = await openReader(context, missing, files, report)
+    const result = await estimateImport(missing, plan.blockMs, reader, { ...files, clock, onWindow: report.onProbe })
+    if (result.samples === 0) throw noSamples('in these windows')
+
+    const roomBytes = spareBytes(disk, flags.dataDirectory)
+    report.printEstimate(result, roomBytes)
+    if (result.diskBytes > roomBytes)
+      throw new PromhiveError(
+        'STORAGE_FULL',
+        `the import needs about ${sizeText(result.diskBytes - roomBytes)} more free space`,
+      )
+  } finally {
+    disk.remove(directory)
+  }
+}
+
+async function importInFolder(context: Context): Promise<void> {
+  const { flags, plan, ports } = context
+  const { disk } = ports
+  makeDurableDirectory(disk, `${flags.dataDirectory}/${plan.folder}`)
+  const dataDirectory = realpathSync(flags.dataDirectory)
+  const directory = `${dataDirectory}/${plan.folder}`
+  // Leftovers are removed from the folder, so it must not lead elsewhere
+  if (realpathSync(directory) !== directory) throw new PromhiveError('BAD_REQUEST', `${directory} is a symbolic link`)
+
+  const lock = await lockFolder(directory, ports)
+  try {
+    await importMissing(context, dataDirectory, directory)
+  } finally {
+    lock.release()
+    if (disk.list(directory).length === 0) disk.remove(directory)
+    else giveToOwner(dataDirectory, directory)
+  }
+}
+
+async function lockFolder(directory: string, { disk }: ImportPorts): Promise<DiskLock> {
+  try {
+    const lock = disk.lock(`${directory}/${lockFile}`)
+    await lock.settled
+    return lock
+  } catch (thrown) {
+    if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')) throw thrown
+    throw new PromhiveError('UNAVAILABLE', `the same import is already running in ${directory}`, {}, thrown)
+  }
+}
+
+async function importMissing(context: Context, dataDirectory: string, directory: string): Promise<void> {
+  const { flags, plan, ports, io } = context
+  const { disk, clock } = ports
+  const nowMs = clock.nowMs()
+  const before = readImportState({ disk, directory }, nowMs)
+  const range = rangeOf(flags, before.startedMs, nowMs)
+  const missing = uncovered(range, before.imported)
+
+  const report = new ImportReport(missing, flags.quiet, clock, io)
+  const files = filesIn(directory, report, ports)
+  const prepareBlock = (path: string): void => giveToOwner(dataDirectory, path)
+  const staging = new Staging(
+    { dataDirectory, blockMs: plan.blockMs, nowMs },
+    { ...files, prepareBlock, onBlocks: report.onBlocks },
+  )
+  try {
+    if (missing.length > 0) {
+      const reader = await openReader(context, missing, files, report)
+      for (const part of missing) await staging.import(part, reader, report.onWindow)
+    }
+    staging.publish()
+  } catch (thrown) {
+    staging.removeLeftovers()
+    const { imported, staged } = staging.state
+    throw incomplete(thrown, [...uncovered(range, [...imported, ...report.empty]), ...staged])
+  }
+
+  if (totalMs(report.empty) === totalMs([range])) throw noSamples(rangesText([range]))
+  report.printResult(directory)
+}
+
+function filesIn(directory: string, report: ImportReport, { disk }: ImportPorts): RunBlockDependencies {
+  return { disk, directory, room: new Room(disk, directory, 'addition'), newUlid, onWritten: report.onWritten }
+}
+
+async function openReader(
+  { flags, plan, client, ports, io }: Context,
+  missing: readonly TimeRange[],
+  files: RunBlockDependencies,
+  { onReceived, onRead, onRetry, onRefusal }: ImportReport,
+): Promise<WindowReader> {
+  const { url, search } = plan
+  const { headers } = flags.server
+  const deps = { ...ports, ...files, client, headers, gunzip, onReceived, onRead, onRetry, onRefusal }
+
+  let source: Source | null = null
+  for (let retries = 0; source === null; retries++) {
+    try {
+      source = await findSource(url, search, ports.clock.nowMs(), deps)
+    } catch (thrown) {
+      // A server that cannot be reached at all is more likely a mistyped URL than a passing failure
+      if (isUnsent(thrown)) throw thrown
+      await waitForRetry(thrown, retries, deps)
+    }
+  }
+  io.print(`Reading ${source.protocol} of ${url} ${rangesText(missing)}.`)
+  io.flush()
+
+  const selectors = plan.selectors.length > 0 ? plan.selectors : [source.allSeries]
+  return new WindowReader(
+    { selectors, concurrency: flags.concurrency },
+    {
+      ...deps,
+      source,
+      divideSelector: (selector, range) => divideSelector(selector, range, addressOf(url, search), deps),
+    },
+  )
+}
+
+function gunzip(pieces: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  // Errors reach the reader of the result
+  return pipeline(Readable.from(pieces, { objectMode: false }), createGunzip({ chunkSize: 1 << 20 }), () => {})
+}
+
+function unknownRetention(dataDirectory: string): string {
+  return (
+    `WARNING: no server has recorded its retention in ${dataDirectory}. ` +
+    'Make sure that it reaches back to --start: by default, samples are removed after 15 days.'
+  )
+}
+
+function noSamples(where: string): PromhiveError {
+  return new PromhiveError(
+    'NOT_FOUND',
+    `the source has no samples ${where}. Check --start, --end, --match and the tenant`,
+  )
+}
+
+function incomplete(cause: unknown, missing: readonly TimeRange[]): PromhiveError {
+  const lines = [messageOf(cause) + loginAdvice(statusOf(cause) ?? 0)]
+  if (missing.length > 0) lines.push(`The import is incomplete: samples are missing ${rangesText(missing)}.`)
+  lines.push('Repeat the command to resume.')
+  return new PromhiveError(cause instanceof PromhiveError ? cause.code : 'INTERNAL', lines.join('\n'), {}, cause)
+}

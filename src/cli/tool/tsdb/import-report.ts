@@ -1,0 +1,149 @@
+// What `tsdb create-blocks-from url` prints: a line for each window and block, the progress, and the result.
+import { messageOf } from '../../../core/base/errors.ts'
+import { printDuration } from '../../../core/model/duration.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { Estimate } from '../../../storage/offline/import/estimate.ts'
+import { joinRanges, lengthMs, totalMs, type TimeRange } from '../../../storage/offline/import/time-ranges.ts'
+import type { Window } from '../../../storage/offline/import/windows.ts'
+import type { BlockMeta } from '../../../storage/tsdb/block/meta.ts'
+import type { Progress } from '../progress.ts'
+import { oneLine, sizeText } from '../terminal-text.ts'
+import { progressOf, type ToolIo } from '../tool-io.ts'
+
+const listedRangesMax = 10
+
+export class ImportReport {
+  /** The windows in which the source had no samples. */
+  readonly empty: TimeRange[] = []
+  readonly #io: ToolIo
+  readonly #clock: Clock
+  readonly #isQuiet: boolean
+  readonly #progress: Progress
+  readonly #startedMs: number
+  readonly #missingMs: number
+  #readMs = 0
+  #receivedBytes = 0
+  #hasTitles = false
+  #wasRefused = false
+  #written = { samples: 0, blocks: 0, duplicates: 0 }
+
+  constructor(missing: readonly TimeRange[], isQuiet: boolean, clock: Clock, io: ToolIo) {
+    this.#io = io
+    this.#clock = clock
+    this.#isQuiet = isQuiet
+    this.#progress = progressOf(io)
+    this.#startedMs = clock.monotonicMs()
+    this.#missingMs = totalMs(missing)
+  }
+
+  readonly onReceived = (bytes: number): void => {
+    this.#receivedBytes += bytes
+    this.#progress(() => `received ${sizeText(this.#receivedBytes)}`)
+  }
+
+  readonly onRead = (range: TimeRange, samples: number): void =>
+    this.#progress(() => `reading ${rangeText(range)}: ${countText(samples)} samples`)
+
+  readonly onWritten = (series: number): void => this.#progress(() => `writing a block: ${countText(series)} series`)
+
+  readonly onRetry = (failure: Error, waitMs: number): void =>
+    this.#io.printError(`trying again in ${printDuration(waitMs)}: ${oneLine(messageOf(failure))}`)
+
+  readonly onRefusal = (failure: Error): void => {
+    // Refusals come in rows, until the request is small enough
+    if (!this.#wasRefused) this.#io.printError(`dividing the request: ${oneLine(messageOf(failure))}`)
+    this.#wasRefused = true
+  }
+
+  readonly onWindow = (window: Window): void => {
+    if (window.samples === 0) this.empty.push(window.range)
+    this.#readMs += lengthMs(window.range)
+    const share = this.#readMs / this.#missingMs
+    const leftMs = (this.#clock.monotonicMs() - this.#startedMs) * (1 / share - 1)
+    this.#printWindow(window, { DONE: `${Math.floor(100 * share)} %`, LEFT: share < 1 ? roughDuration(leftMs) : '-' })
+  }
+
+  /** For a window of a dry run. */
+  readonly onProbe = (window: Window): void => this.#printWindow(window, {})
+
+  readonly onBlocks = (blocks: readonly BlockMeta[], duplicates: number): void => {
+    this.#written.duplicates += duplicates
+    for (const { ulid, minTime, maxTime, stats } of blocks) {
+      this.#written.samples += stats.numSamples
+      this.#written.blocks++
+      const contents = `${countText(stats.numSeries)} series, ${countText(stats.numSamples)} samples`
+      this.#printDetail(`block ${ulid}: ${rangeText({ startMs: minTime, endMs: maxTime })}, ${contents}`)
+    }
+  }
+
+  printResult(recordPath: string): void {
+    const { samples, blocks, duplicates } = this.#written
+    const took = roughDuration(this.#clock.monotonicMs() - this.#startedMs)
+    if (blocks > 0)
+      this.#io.print(
+        `Imported ${countText(samples)} samples into ${blocks} ${blocks === 1 ? 'block' : 'blocks'} in ${took}.`,
+      )
+    else
+      this.#io.print(
+        `Nothing was added: an earlier run has imported this time. To import it again, remove ${recordPath}.`,
+      )
+    if (duplicates > 0)
+      this.#io.print(
+        `Dropped ${countText(duplicates)} duplicates: their series already had a sample with the same timestamp.`,
+      )
+    if (this.empty.length > 0) this.#io.printError(`WARNING: the source has no samples ${rangesText(this.empty)}`)
+  }
+
+  printEstimate({ samples, diskBytes, durationMs }: Estimate, spareBytes: number): void {
+    const rounded = countText(Number(samples.toPrecision(2)))
+    this.#io.print(
+      `Estimated from these windows: ${rounded} samples, ${sizeText(diskBytes)}, ${roughDuration(durationMs)}.`,
+    )
+    if (spareBytes < Infinity) this.#io.print(`The disk has room for ${sizeText(Math.max(0, spareBytes))}.`)
+    this.#io.print('This was a dry run: nothing has changed.')
+  }
+
+  #printWindow({ range, series, samples }: Window, more: Readonly<Record<string, string>>): void {
+    const cells = {
+      FROM: timeText(range.startMs),
+      UNTIL: timeText(range.endMs),
+      SERIES: countText(series),
+      SAMPLES: countText(samples),
+      ...more,
+    }
+    // Lines are printed one by one, so the widths are fixed
+    const widths = [20, 20, 11, 14, 6, 7]
+    const line = (texts: readonly string[]): string =>
+      texts.map((text, i) => (i < 2 ? text.padEnd(widths[i]!) : text.padStart(widths[i]!))).join('  ')
+    if (!this.#hasTitles) this.#printDetail(line(Object.keys(cells)))
+    this.#hasTitles = true
+    this.#wasRefused = false
+    this.#printDetail(line(Object.values(cells)))
+  }
+
+  #printDetail(line: string): void {
+    if (this.#isQuiet) return
+    this.#io.print(line)
+    this.#io.flush()
+  }
+}
+
+const countText = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',')
+
+/** As --start and --end take it, without fractions of a second. */
+const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
+
+const rangeText = ({ startMs, endMs }: TimeRange): string => `${timeText(startMs)} to ${timeText(endMs)}`
+
+/** `from … to …, from … to …`. */
+export function rangesText(ranges: readonly TimeRange[]): string {
+  const joined = joinRanges(ranges)
+  const texts = joined.slice(0, listedRangesMax).map((range) => `from ${rangeText(range)}`)
+  if (joined.length > listedRangesMax) texts.push(`and in ${joined.length - listedRangesMax} older ranges`)
+  return texts.join(', ')
+}
+
+function roughDuration(ms: number): string {
+  const unitMs = ms < 600_000 ? 1000 : 60_000
+  return printDuration(Math.ceil(ms / unitMs) * unitMs)
+}

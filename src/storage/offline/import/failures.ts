@@ -1,0 +1,48 @@
+// Classifies the failures of requests to a source, and waits before another attempt.
+import { doubledWaitMs } from '../../../core/base/back-off.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { retryAfterMs } from '../../../core/base/retry-after.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+
+export type RetryDependencies = Readonly<{
+  clock: Clock
+  sleep(ms: number): Promise<void>
+  onRetry(failure: PromhiveError, waitMs: number): void
+}>
+
+const backOff = { firstMs: 500, maxMs: 60_000 }
+/** Together they wait for four minutes, in which a source can restart. */
+const retriesMax = 10
+const retryAfterMsMax = 10 * 60_000
+
+/** Null unless the source has responded with an error. */
+export function statusOf(thrown: unknown): number | null {
+  const status = thrown instanceof PromhiveError ? thrown.detail['httpStatus'] : null
+  return typeof status === 'number' ? status : null
+}
+
+/** Whether the request may have been too large. Servers have no common status or text for their limits. */
+export function isRefusal(thrown: unknown): thrown is PromhiveError {
+  return thrown instanceof PromhiveError && (thrown.code === 'TOO_LARGE' || [400, 413, 422].includes(statusOf(thrown)!))
+}
+
+/** Whether the same request may succeed later. */
+export function isTemporary(thrown: unknown): thrown is PromhiveError {
+  if (!(thrown instanceof PromhiveError)) return false
+  const status = statusOf(thrown)
+  if (status !== null) return status >= 500 || status === 408 || status === 429
+  return ['UNAVAILABLE', 'QUERY_TIMEOUT', 'DECODE'].includes(thrown.code)
+}
+
+/**
+ * Waits for the next attempt, or throws the failure if there should be none.
+ * @param retries how many attempts in a row have failed before this one.
+ */
+export async function waitForRetry(thrown: unknown, retries: number, deps: RetryDependencies): Promise<void> {
+  if (!isTemporary(thrown) || retries >= retriesMax) throw thrown
+  const { retryAfter } = thrown.detail
+  const requestedMs = typeof retryAfter === 'string' ? retryAfterMs(retryAfter, deps.clock.nowMs()) : 0
+  const waitMs = Math.max(doubledWaitMs(backOff, retries), Math.min(requestedMs, retryAfterMsMax))
+  deps.onRetry(thrown, waitMs)
+  await deps.sleep(waitMs)
+}

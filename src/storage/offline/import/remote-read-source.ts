@@ -1,0 +1,127 @@
+// Reads from a server with remote read. A response with samples is one block that states its length. A stream of chunks
+// has no end marker, so each request has a second query, for a sample that is known to exist. Servers answer queries in
+// order, so a response without that sample was cut off.
+import { chunkedContentType, decodeFrames, wholeFramesLength } from '../../../../protocols/remote/read-chunks.ts'
+import type { ChunkedSeries } from '../../../../protocols/remote/read-chunks.ts'
+import { decodeReadResponse, encodeReadRequest, readRequestHeaders } from '../../../../protocols/remote/read-client.ts'
+import type { AskedQuery } from '../../../../protocols/remote/read-client.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { metricName, metricNameLabel } from '../../../core/model/labels.ts'
+import { equals } from '../../../core/model/matcher.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import { decodeRemoteChunk } from '../../query/remote-read/reader.ts'
+import { columnsOf } from '../../query/remote-read/series-part.ts'
+import { download, type DownloadDependencies, type SavedResponse } from './download.ts'
+import type { ReadOutcome, Selector, SeriesVisitor, Source } from './source.ts'
+import type { TimeRange } from './time-ranges.ts'
+
+/** Servers end a frame after about a megabyte. */
+const frameBytesMax = 16 << 20
+/** A response with samples is decoded at once, and then takes several times its size. */
+const samplesBytesMax = 16 << 20
+/** A long series is visited in parts of about so many samples, because decoded histograms are large. */
+const samplesPerVisit = 6_000
+
+export class RemoteReadSource implements Source {
+  readonly protocol = 'remote read'
+  readonly allSeries: Selector = [{ name: metricNameLabel, kind: '!=', value: '' }]
+  readonly #url: string
+  readonly #deps: DownloadDependencies
+  readonly #columns = new SampleColumns()
+  /** The query whose result marks the end of a stream; null while no sample is known. */
+  #marker: AskedQuery | null = null
+
+  constructor(url: string, deps: DownloadDependencies) {
+    this.#url = url
+    this.#deps = deps
+  }
+
+  async read(selector: Selector, range: TimeRange, visit: SeriesVisitor): Promise<ReadOutcome> {
+    const query = { matchers: selector, startMs: range.startMs, endMs: range.endMs - 1, stepMs: 0 }
+    for (;;) {
+      const queries = this.#marker === null ? [query] : [query, this.#marker]
+      const body = encodeReadRequest(queries)
+      const request = { method: 'POST', url: this.#url, headers: readRequestHeaders, body } as const
+      const outcome = await download(request, this.#deps, (response) => this.#readResponse(response, queries, visit))
+      if (outcome !== 'repeat with marker') return outcome
+    }
+  }
+
+  async #readResponse(
+    response: SavedResponse,
+    queries: readonly AskedQuery[],
+    visit: SeriesVisitor,
+  ): Promise<ReadOutcome | 'repeat with marker'> {
+    await response.checkStatus()
+    const { contentType, sizeBytes: responseBytes } = response
+    if (contentType.startsWith('application/x-protobuf')) await readSamples(response, queries.length, visit)
+    else if (!contentType.startsWith(chunkedContentType))
+      throw new PromhiveError('DECODE', `the response has the type "${contentType}": ${await response.text()}`)
+    else if (queries.length > 1) await this.#readStream(response, visit)
+    else if (responseBytes === 0) return { hasEndMarker: false, responseBytes }
+    else {
+      this.#marker = await this.#markerFrom(response)
+      return 'repeat with marker'
+    }
+    return { hasEndMarker: true, responseBytes }
+  }
+
+  async #readStream(response: SavedResponse, visit: SeriesVisitor): Promise<void> {
+    let hasMarker = false
+    await readFrames(response, (wanted, markers) => {
+      for (const series of wanted) this.#visitChunks(series, visit)
+      hasMarker ||= markers.length > 0
+    })
+    if (hasMarker) return
+    // The source may also have removed that sample, so the next attempt chooses another
+    this.#marker = null
+    throw new PromhiveError('DECODE', 'the response is cut off')
+  }
+
+  async #markerFrom(response: SavedResponse): Promise<AskedQuery> {
+    let marker = null as AskedQuery | null
+    await readFrames(response, ([series]) => {
+      if (marker !== null || series === undefined) return
+      this.#visitChunks(series, (labels, { times }) => {
+        // Not all labels, because Prometheus adds external labels to results that its series do not have
+        const matchers = [equals(metricNameLabel, metricName(labels))]
+        marker ??= { matchers, startMs: times[0]!, endMs: times[0]!, stepMs: 0 }
+      })
+    })
+    if (marker === null) throw new PromhiveError('DECODE', 'the response has only series without samples')
+    return marker
+  }
+
+  #visitChunks({ labels, chunks }: ChunkedSeries, visit: SeriesVisitor): void {
+    const columns = this.#columns
+    columns.clear()
+    for (const chunk of chunks) {
+      decodeRemoteChunk(chunk, -Infinity, Infinity, columns)
+      if (columns.length < samplesPerVisit) continue
+      visit(labels, columns)
+      columns.clear()
+    }
+    if (columns.length > 0) visit(labels, columns)
+  }
+}
+
+/** Calls `visit` for each part of a stream, with the series of the first and of the second query. */
+async function readFrames(
+  response: SavedResponse,
+  visit: (wanted: readonly ChunkedSeries[], markers: readonly ChunkedSeries[]) => void,
+): Promise<void> {
+  const rest = await response.consume(frameBytesMax * 2, (bytes) => {
+    const length = wholeFramesLength(bytes, frameBytesMax)
+    const [wanted, markers] = decodeFrames(bytes.subarray(0, length), 2, frameBytesMax)
+    visit(wanted!, markers!)
+    return length
+  })
+  if (rest.length > 0) throw new PromhiveError('DECODE', 'the response ends within a frame')
+}
+
+async function readSamples(response: SavedResponse, queries: number, visit: SeriesVisitor): Promise<void> {
+  const results = decodeReadResponse(await response.consume(samplesBytesMax, () => 0), samplesBytesMax)
+  if (results.length !== queries)
+    throw new PromhiveError('DECODE', `the response has ${results.length} results for ${queries} queries`)
+  for (const series of results[0]!) visit(series.labels, columnsOf(series))
+}

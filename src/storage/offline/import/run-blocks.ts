@@ -1,0 +1,55 @@
+// Merges runs into blocks, which are written beside them.
+import { newCompaction, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { BlockWriter } from '../../tsdb/block/writer.ts'
+import { samplesPerChunk } from '../../tsdb/chunks/encode.ts'
+import { joinChunks } from '../../tsdb/chunks/join.ts'
+import { mergeChunks } from '../../tsdb/compact/merge-chunks.ts'
+import { chunksOf, labelsOf, mergeRuns, type RunDependencies, type RunSeries } from './runs.ts'
+
+export type RunBlockDependencies = RunDependencies & Readonly<{ onWritten(series: number): void }>
+
+/** A block's writer keeps some numbers for each series in memory. Further series get another block of the same time. */
+const blockSeriesMax = 3_000_000
+const seriesPerCheck = 1024
+/** `joinChunks` joins four chunks of this length. So it joins the short chunks of short windows, but no full ones. */
+const joinedChunkSamples = samplesPerChunk / 4
+
+/** Of samples of a series with the same time, one is kept. */
+export function writeBlocks(
+  runs: readonly string[],
+  deps: RunBlockDependencies,
+  seriesMax = blockSeriesMax,
+): BlockMeta[] {
+  const series = mergeRuns(runs, deps)
+  const blocks: BlockMeta[] = []
+  try {
+    for (let meta; (meta = writeBlock(series, seriesMax, deps)) !== null;) blocks.push(meta)
+    return blocks
+  } finally {
+    series.return(undefined)
+  }
+}
+
+/** Returns null if no series is left. */
+function writeBlock(series: Iterator<RunSeries>, seriesMax: number, deps: RunBlockDependencies): BlockMeta | null {
+  const writer = new BlockWriter(deps.disk, deps.directory, deps.newUlid())
+  let minTime = Infinity
+  let maxTime = -Infinity
+  try {
+    for (let count = 1; count <= seriesMax; count++) {
+      const next = series.next()
+      if (next.done === true) break
+      const chunks = mergeChunks(chunksOf(next.value).sort((a, b) => a.minTime - b.minTime))
+      minTime = Math.min(minTime, chunks[0]!.minTime)
+      maxTime = Math.max(maxTime, chunks.at(-1)!.maxTime)
+      writer.add(labelsOf(next.value.key), joinChunks(chunks, 'pack joined', 'xor', joinedChunkSamples))
+      if (count % seriesPerCheck !== 0) continue
+      deps.room.check()
+      deps.onWritten(count)
+    }
+    return writer.finish({ minTime, maxTime: maxTime + 1, compaction: newCompaction(writer.ulid), shard: null })
+  } catch (thrown) {
+    writer.abort()
+    throw thrown
+  }
+}

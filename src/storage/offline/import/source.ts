@@ -1,0 +1,30 @@
+import type { Labels } from '../../../core/model/labels.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import type { SampleColumns } from '../../../core/model/samples.ts'
+import type { TimeRange } from './time-ranges.ts'
+
+export type Selector = readonly Matcher[]
+
+/** May be called several times for a series. The columns are in any order, and valid only during the call. */
+export type SeriesVisitor = (labels: Labels, columns: SampleColumns) => void
+
+export type ReadOutcome = Readonly<{
+  /**
+   * Whether the response itself shows that it is complete. HTTP does not: a proxy that loses its connection to the
+   * source may end its own response properly.
+   */
+  hasEndMarker: boolean
+  responseBytes: number
+}>
+
+/** A server from which samples are imported. */
+export interface Source {
+  /** For messages. */
+  readonly protocol: string
+  readonly allSeries: Selector
+  /**
+   * Visits the samples in the range, and may also visit others. Throws like `download` and `checkStatus`, and DECODE if
+   * the response is damaged or cut off.
+   */
+  read(selector: Selector, range: TimeRange, visit: SeriesVisitor): Promise<ReadOutcome>
+}

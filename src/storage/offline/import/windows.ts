@@ -1,0 +1,191 @@
+// Reads a source in windows of time, and decides how long they are. A window is read completely or not at all.
+//
+// Windows grow while they are quick and small, because each one repeats the labels of all series. After a failure they
+// are halved, since a limit of the source or of a proxy may be the cause. If even the shortest is refused, its selector
+// is divided.
+import { PromhiveError } from '../../../core/base/errors.ts'
+import { limits } from '../../../core/base/limits.ts'
+import { printSeries, type Labels } from '../../../core/model/labels.ts'
+import { SampleColumns } from '../../../core/model/samples.ts'
+import { isUnsent } from '../../../core/ports/http-request.ts'
+import { copySample, encodeChunks } from '../../tsdb/chunks/encode.ts'
+import { inOrder } from '../database.ts'
+import { downloadBytesMax } from './download.ts'
+import { isRefusal, waitForRetry, type RetryDependencies } from './failures.ts'
+import { mergeRuns, RunBuffer, type RunDependencies } from './runs.ts'
+import type { Selector, Source } from './source.ts'
+import { divideRange, lengthMs, type TimeRange } from './time-ranges.ts'
+
+export type WindowOptions = Readonly<{ selectors: readonly Selector[]; concurrency: number }>
+
+export type WindowDependencies = RunDependencies &
+  RetryDependencies &
+  Readonly<{
+    source: Source
+    /** Returns null if the selector cannot be divided. */
+    divideSelector(selector: Selector, range: TimeRange): Promise<Selector[] | null>
+    onRefusal(failure: PromhiveError): void
+    onRead(range: TimeRange, samples: number): void
+  }>
+
+/** `samples` counts duplicates too. */
+export type Window = Readonly<{
+  range: TimeRange
+  runs: readonly string[]
+  series: number
+  samples: number
+  tookMs: number
+}>
+
+/** What the requests of a window have returned. */
+type Load = { samples: number; responseBytes: number }
+
+const requestMsMin = 60_000
+const requestMsFirst = 32 * requestMsMin
+const growthMax = 16
+/** Requests grow as long as they are expected to stay below these. */
+const targets = { samples: 100e6, responseBytes: downloadBytesMax / 2, tookMs: 120_000 }
+/** After a failure, so many windows must succeed before a longer one is tried. */
+const windowsBeforeGrowth = 4
+
+export class WindowReader {
+  readonly #concurrency: number
+  readonly #deps: WindowDependencies
+  readonly #buffer: RunBuffer
+  readonly #clipped = new SampleColumns()
+  #selectors: readonly Selector[]
+  /** The length of time that a request covers. */
+  #requestMs = requestMsFirst
+  /** Null unless a failure suggests that longer requests would fail too. */
+  #windowsSinceFailure: number | null = null
+
+  constructor({ selectors, concurrency }: WindowOptions, deps: WindowDependencies) {
+    this.#selectors = selectors
+    this.#concurrency = concurrency
+    this.#deps = deps
+    this.#buffer = new RunBuffer(deps)
+  }
+
+  /** Reads the newest part of a range into runs. Throws the last failure if neither retries nor divisions help. */
+  async readNewest({ startMs, endMs }: TimeRange): Promise<Window> {
+    const { clock } = this.#deps
+    for (let retries = 0; ;) {
+      const range = { startMs: Math.max(startMs, endMs - this.#requestMs * this.#concurrency), endMs }
+      const startedMs = clock.monotonicMs()
+      try {
+        const load = await this.#readWindow(range)
+        const runs = this.#buffer.finish()
+        const tookMs = clock.monotonicMs() - startedMs
+        this.#grow(range, load, tookMs)
+        const series = mergeRuns(runs, this.#deps).reduce((count) => count + 1, 0)
+        return { range, runs, series, samples: load.samples, tookMs }
+      } catch (thrown) {
+        this.#buffer.discard()
+        if (isRefusal(thrown) && !this.#isShortest(range)) this.#deps.onRefusal(thrown)
+        else await waitForRetry(thrown, retries++, this.#deps)
+        if (!isUnsent(thrown)) this.#shrink(range)
+      }
+    }
+  }
+
+  #isShortest(window: TimeRange): boolean {
+    return lengthMs(window) <= requestMsMin * this.#concurrency
+  }
+
+  #shrink(window: TimeRange): void {
+    while (this.#requestMs > requestMsMin && this.#requestMs * this.#concurrency >= lengthMs(window))
+      this.#requestMs /= 2
+    this.#windowsSinceFailure = 0
+  }
+
+  #grow(window: TimeRange, { samples, responseBytes }: Load, tookMs: number): void {
+    const concurrency = this.#concurrency
+    const headroom = Math.min(
+      (targets.samples * concurrency) / samples,
+      (targets.responseBytes * concurrency) / responseBytes,
+      targets.tookMs / tookMs,
+    )
+    const hasFailed = this.#windowsSinceFailure !== null
+    if (hasFailed && ++this.#windowsSinceFailure! < windowsBeforeGrowth) return
+    const wantedMs = (lengthMs(window) / concurrency) * Math.min(headroom, hasFailed ? 2 : growthMax)
+    while (this.#requestMs * 2 <= wantedMs) this.#requestMs *= 2
+  }
+
+  async #readWindow(window: TimeRange): Promise<Load> {
+    const load = { samples: 0, responseBytes: 0 }
+    const readSlice = async (slice: TimeRange): Promise<void> => {
+      for (const selector of this.#selectors) await this.#readDividing(selector, slice, window, load)
+    }
+    // No request may still be running when a failed window is discarded
+    const results = await Promise.allSettled(divideRange(window, this.#concurrency).map(readSlice))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+    return load
+  }
+
+  /** The parts of a divided selector also replace it in later windows. */
+  async #readDividing(selector: Selector, slice: TimeRange, window: TimeRange, load: Load): Promise<void> {
+    try {
+      await this.#read(selector, slice, load)
+    } catch (thrown) {
+      const mayDivide = isRefusal(thrown) && this.#isShortest(window)
+      const parts = mayDivide ? await this.#deps.divideSelector(selector, slice) : null
+      if (parts === null) throw thrown
+      this.#selectors = this.#selectors.flatMap((one) => (one === selector ? parts : [one]))
+      // The limit was not on time, so windows may grow quickly again
+      this.#windowsSinceFailure = null
+      for (const part of parts) await this.#readDividing(part, slice, window, load)
+    }
+  }
+
+  async #read(selector: Selector, range: TimeRange, load: Load): Promise<void> {
+    let samples = 0
+    const { hasEndMarker, responseBytes } = await this.#deps.source.read(selector, range, (labels, all) => {
+      const columns = this.#within(all, range)
+      if (columns.length === 0) return
+      checkLabels(labels)
+      this.#buffer.add(labels, encodeChunks(inOrder(columns)))
+      samples += columns.length
+      this.#deps.onRead(range, samples)
+    })
+    if (!hasEndMarker) await this.#confirm(selector, range, samples)
+    load.samples += samples
+    load.responseBytes += responseBytes
+  }
+
+  /** Counts the samples again. The same request might be cut off at the same place, so this one is made in halves. */
+  async #confirm(selector: Selector, range: TimeRange, expected: number): Promise<void> {
+    let samples = 0
+    for (const half of divideRange(range, 2))
+      await this.#deps.source.read(selector, half, (_, all) => (samples += this.#within(all, half).length))
+    if (samples !== expected)
+      throw new PromhiveError(
+        'DECODE',
+        `a response is incomplete: it had ${expected} samples, and its repeat ${samples}`,
+      )
+  }
+
+  /** The result is valid until the next call. */
+  #within(columns: SampleColumns, { startMs, endMs }: TimeRange): SampleColumns {
+    const { times, length } = columns
+    let inside = 0
+    while (inside < length && times[inside]! >= startMs && times[inside]! < endMs) inside++
+    if (inside === length) return columns
+
+    this.#clipped.clear()
+    for (let i = 0; i < length; i++)
+      if (times[i]! >= startMs && times[i]! < endMs) copySample(columns, i, this.#clipped)
+    return this.#clipped
+  }
+}
+
+/** A block could hold any labels, but a hive sends series between nodes within these limits. */
+function checkLabels(labels: Labels): void {
+  const length = labels.reduce((sum, text) => sum + text.length, 0)
+  if (labels.length > 0 && length <= limits.labelBytesPerSeriesMax) return
+  const problem =
+    labels.length === 0 ? 'has no labels' : `has more than ${limits.labelBytesPerSeriesMax} bytes of labels`
+  throw new PromhiveError(
+    'BAD_REQUEST',
+    `the series ${printSeries(labels).slice(0, 200)} ${problem}: exclude it with --match`,
+  )
+}
