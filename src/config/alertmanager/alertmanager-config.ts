@@ -5,6 +5,8 @@ import type { InhibitRuleOptions } from '../../alerting/alertmanager/muting/inhi
 import type { TimeInterval } from '../../alerting/alertmanager/muting/time-intervals.ts'
 import { Route, type RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import type { TemplateFile } from '../../alerting/alertmanager/templates/templates.ts'
+import { outdatedZoneWarning } from '../../core/base/time-zone.ts'
+import { zoneNameWarning } from '../../core/base/zone-names.ts'
 import { labelsKey, quote } from '../../core/model/labels.ts'
 import { printYaml } from '../../core/schema/dump.ts'
 import type { ConfigProblem } from '../../core/schema/problem.ts'
@@ -197,7 +199,8 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
 
   const route = toRouteOptions(value.route)
   const variables = variableUseOf(reader, unexpanded)
-  const unknownZones = locationWarnings([...value.mute_time_intervals, ...value.time_intervals], reader)
+  const namedIntervals = [...value.mute_time_intervals, ...value.time_intervals]
+  const unknownZones = locationWarnings(namedIntervals, reader, zoneNameWarning)
   const config: AlertmanagerConfig = Object.freeze({
     file: path,
     resolveTimeoutMs: global.resolve_timeout,
@@ -214,6 +217,7 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
       ...variables.warnings,
       ...warnings,
       ...unknownZones,
+      ...locationWarnings(namedIntervals, reader, outdatedZoneWarning),
       ...routeWarnings(value.route, route, reader),
     ]),
     unknownZones,

@@ -5,7 +5,7 @@ import {
   type InclusiveRange,
   type TimeInterval,
 } from '../../alerting/alertmanager/muting/time-intervals.ts'
-import { unknownZone, zoneNameWarning } from '../../core/base/zone-names.ts'
+import { unknownZone } from '../../core/base/zone-names.ts'
 import { FlowList } from '../../core/schema/dump.ts'
 import { alwaysPrinted, field, list, nullableList, optional, struct, text } from '../../core/schema/schema.ts'
 import type { Reader, Schema, ValueOf } from '../../core/schema/schema.ts'
@@ -159,13 +159,17 @@ export const timeIntervalList = list(namedIntervals('time interval'), '[]config.
 export const muteTimeIntervalList = list(namedIntervals('mute time interval'), '[]config.MuteTimeInterval')
 export type NamedIntervalsValue = ValueOf<typeof timeIntervalList>[number]
 
-/** Finds the locations that load, but that Alertmanager refuses, such as `BST`. */
-export function locationWarnings(named: readonly NamedIntervalsValue[], reader: Reader): string[] {
+/** @param warningOf checks the name of a time zone. */
+export function locationWarnings(
+  named: readonly NamedIntervalsValue[],
+  reader: Reader,
+  warningOf: (name: string) => string | null,
+): string[] {
   return named
     .flatMap(({ time_intervals }) => time_intervals)
     .flatMap((interval) => {
       const { location } = interval
-      const warning = location === null || location === 'Local' ? null : zoneNameWarning(location)
+      const warning = location === null || location === 'Local' ? null : warningOf(location)
       const { line, column } = reader.placeOf(interval)
       return warning === null ? [] : [`${reader.file}:${line}:${column}: ${warning}`]
     })

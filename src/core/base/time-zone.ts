@@ -29,7 +29,8 @@ export type ZoneFiles = Readonly<{
   source: () => Readonly<{ directory: string; version: string | null }> | null
 }>
 
-type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean }>
+/** `isOutdated` is absent until `outdatedZoneWarning` has compared the zone. */
+type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean }> & { isOutdated?: boolean }
 
 let files: ZoneFiles | null = null
 /** What `files` said about itself when the first of the opened zones was read. */
@@ -77,6 +78,27 @@ export function describeZoneData(): string {
   if (version === null) return directory
   const advice = version < runtimeVersion ? `, older than Node's ${runtimeVersion}: update tzdata` : ''
   return `${version} in ${directory}${advice}`
+}
+
+/**
+ * The warning for a zone whose file is older than the runtime's data, and has other offsets. The file still applies, as
+ * it does for Alertmanager. Null for all other zones.
+ */
+export function outdatedZoneWarning(name: string): string | null {
+  const found = name === 'UTC' ? null : open(name)
+  const fileVersion = filesSource?.version ?? null
+  const runtimeVersion = process.versions['tz'] ?? ''
+  if (found === null || fileVersion === null || fileVersion >= runtimeVersion) return null
+
+  found.isOutdated ??= runtimeZoneName(name) !== null && differ(found.zone, runtimeZone(name), parseInt(runtimeVersion))
+  if (!found.isOutdated) return null
+  return `the clocks of ${name} have changed since this machine's time zone data ${fileVersion}: update tzdata, and reload`
+}
+
+/** Compares the offsets in each week of a year and of the next one. */
+function differ(a: TimeZone, b: TimeZone, year: number): boolean {
+  const weeksMs = Array.from({ length: 2 * 52 }, (_, week) => Date.UTC(year, 0, 1 + 7 * week))
+  return weeksMs.some((ms) => a(ms).seconds !== b(ms).seconds)
 }
 
 function open(name: string): OpenedZone | null {

@@ -4,7 +4,13 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Calendar } from '../../../../src/alerting/alertmanager/schedules/calendar.ts'
 import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
-import { describeZoneData, reloadZones, setZoneFiles, timeZone } from '../../../../src/core/base/time-zone.ts'
+import {
+  describeZoneData,
+  outdatedZoneWarning,
+  reloadZones,
+  setZoneFiles,
+  timeZone,
+} from '../../../../src/core/base/time-zone.ts'
 import { unknownZone } from '../../../../src/core/base/zone-names.ts'
 import { zoneFilesIn } from '../../../../src/core/ports/node/machine-zone.ts'
 import { scheduleDraft } from '../../../support/alertmanager/schedules.ts'
@@ -86,6 +92,16 @@ it('names its source, and says if that is older than the runtime', () => {
   expect(describeZoneData()).toBe(`2099a in ${directory}`)
   writeFileSync(join(directory, 'tzdata.zi'), '# version 2020a\n')
   expect(describeZoneData()).toContain('update tzdata')
+})
+
+it.each([
+  ['2020a', 5, expect.stringContaining('update tzdata')],
+  ['2020a', 9, null],
+  ['2099a', 5, null],
+])('warns of a file only if it is older than the runtime, and differs: %s with +%i', (version, hours, warning) => {
+  writeFileSync(join(directory, 'tzdata.zi'), `# version ${version}\n`)
+  writeZone('Asia/Tokyo', hours)
+  expect([outdatedZoneWarning('Asia/Tokyo'), hoursIn('Asia/Tokyo')]).toEqual([warning, hours])
 })
 
 it('loads a configuration with a name that tzdata lacks, and names the zone in use', () => {
