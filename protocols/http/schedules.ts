@@ -71,8 +71,8 @@ export type SchedulePreviewResponse = ScheduleWarnings & Readonly<{ next: readon
 
 export type SkipRequest = Readonly<{
   /**
-   * The start of the window, or a day in the schedule's time zone for all windows that start on it. Default: the current
-   * window, or else the next one.
+   * The start of the window, or a day in the schedule's time zone for all windows that start on it. Default: the
+   * current window, or else the next one.
    */
   startsAt?: string
 }>

@@ -354,8 +354,8 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /**
-   * Writes a version that this peer has made, and then makes it visible and broadcasts it. Checks no limits. Resolves to
-   * false if the write has failed, so that the version is only in memory.
+   * Writes a version that this peer has made, and then makes it visible and broadcasts it. Checks no limits. Resolves
+   * to false if the write has failed, so that the version is only in memory.
    */
   async put(mesh: MeshSilence): Promise<boolean> {
     const bytes = encodeSilence(mesh)

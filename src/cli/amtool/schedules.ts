@@ -131,7 +131,7 @@ async function supported<T>(response: Promise<T>): Promise<T> {
   }
 }
 
-/** The runtime goes by the name that /etc/localtime links to, which is wrong if a container has mounted another zone. */
+/** The runtime goes by the name that /etc/localtime links to. A container may have mounted another zone there. */
 function machineZoneName(): string {
   // The runtime has no name for a zone that it does not know
   const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone

@@ -6,7 +6,7 @@ import type { TimeInterval } from '../../alerting/alertmanager/muting/time-inter
 import { Route, type RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import type { TemplateFile } from '../../alerting/alertmanager/templates/templates.ts'
 import { outdatedZoneWarning } from '../../core/base/time-zone.ts'
-import { zoneNameWarning } from '../../core/base/zone-names.ts'
+import { zoneNameWarning } from '../../alerting/alertmanager/muting/zone-names.ts'
 import { labelsKey, quote } from '../../core/model/labels.ts'
 import { printYaml } from '../../core/schema/dump.ts'
 import type { ConfigProblem } from '../../core/schema/problem.ts'

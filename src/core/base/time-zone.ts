@@ -27,6 +27,8 @@ export type ZoneFiles = Readonly<{
   names: () => readonly string[]
   /** Null if the machine has no database. `version`, such as `2026f`, is null if the files do not state it. */
   source: () => Readonly<{ directory: string; version: string | null }> | null
+  /** The version of the runtime's own database, for comparison. */
+  runtimeVersion: string | null
 }>
 
 /** `isOutdated` is absent until `outdatedZoneWarning` has compared the zone. */
@@ -71,7 +73,7 @@ export function runtimeZoneName(name: string): string | null {
 
 /** Says where zones come from, for a status: `2026f in /usr/share/zoneinfo`. */
 export function describeZoneData(): string {
-  const runtimeVersion = process.versions['tz'] ?? 'unknown version'
+  const runtimeVersion = files?.runtimeVersion ?? 'an unknown version'
   const source = opened.size > 0 ? filesSource : (files?.source() ?? null)
   if (source === null) return `${runtimeVersion} in Node, because the machine has no tzdata`
   const { directory, version } = source
@@ -87,7 +89,7 @@ export function describeZoneData(): string {
 export function outdatedZoneWarning(name: string): string | null {
   const found = name === 'UTC' ? null : open(name)
   const fileVersion = filesSource?.version ?? null
-  const runtimeVersion = process.versions['tz'] ?? ''
+  const runtimeVersion = files?.runtimeVersion ?? ''
   if (found === null || fileVersion === null || fileVersion >= runtimeVersion) return null
 
   found.isOutdated ??= runtimeZoneName(name) !== null && differ(found.zone, runtimeZone(name), parseInt(runtimeVersion))

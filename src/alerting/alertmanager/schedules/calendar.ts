@@ -6,7 +6,7 @@
 // instead. Vixie cron runs jobs in the same way, so a window stays with its job.
 import type { Timing } from '../../../../protocols/alertmanager/schedule.ts'
 import { timeZone, type TimeZone } from '../../../core/base/time-zone.ts'
-import { unknownZone } from '../../../core/base/zone-names.ts'
+import { unknownZone } from '../muting/zone-names.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { CronExpression, refuse } from './cron.ts'
@@ -151,7 +151,8 @@ function firstMomentAt(wallMs: number, zone: TimeZone): number {
   if (firstMs !== undefined) return firstMs
 
   // The time is missing, so search for the moment at which the clocks jump over it
-  let [beforeMs, afterMs] = [wallMs - dayMs, wallMs + dayMs]
+  let beforeMs = wallMs - dayMs
+  let afterMs = wallMs + dayMs
   while (afterMs - beforeMs > 1) {
     const middleMs = Math.floor((beforeMs + afterMs) / 2)
     if (middleMs + offsetMs(zone, middleMs) < wallMs) beforeMs = middleMs

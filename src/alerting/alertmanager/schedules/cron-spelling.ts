@@ -1,5 +1,5 @@
-// Translates spellings that other schedulers accept, for the error message. They are not accepted here, because peers of
-// earlier releases could not read such a schedule.
+// Translates spellings that other schedulers accept, for the error message. They are not accepted here, because peers
+// of earlier releases could not read such a schedule.
 
 type Field = Readonly<{ first: number; last: number; names: readonly string[] }>
 

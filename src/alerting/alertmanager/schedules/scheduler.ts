@@ -379,7 +379,10 @@ export class Scheduler implements Schedules {
   /** The silences that could mute a skipped window. */
   #unexpiredSilences(): Silence[] {
     const nowMs = this.#options.clock.nowMs()
-    return [...this.#store.all().filter((silence) => silenceState(silence, nowMs) !== 'expired')]
+    return this.#store
+      .all()
+      .filter((silence) => silenceState(silence, nowMs) !== 'expired')
+      .toArray()
   }
 
   #currentTrees(): Route[] {

@@ -15,7 +15,7 @@ export type PlannedSchedule = Schedule &
   Warnings &
   Readonly<{ next: readonly ListedWindow[]; skipped: readonly ListedWindow[] }>
 
-/** `next` is the current window, or else the next one. `day` is all windows that start on a day, such as `2027-03-01`. */
+/** `next` is the current window, or else the next one. `day` is all windows that start on a day: `2027-03-01`. */
 export type WindowChoice = Readonly<
   { kind: 'next' } | { kind: 'start'; startMs: number } | { kind: 'day'; day: string }
 >

@@ -2,8 +2,8 @@
 //
 // A window usually has one occurrence. It has two if peers have different time zone data, or if that data has changed
 // since the occurrence was created. Both then mute, because no peer can tell whose data is right, and because a peer
-// would take an expired occurrence for a user's skip. Release 0.9 does expire those of other peers, but creates its own.
-// So a window counts as skipped only if all its occurrences have expired.
+// would take an expired occurrence for a user's skip. Release 0.9 does expire those of other peers, but creates its
+// own. So a window counts as skipped only if all its occurrences have expired.
 import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import { occurrenceId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import { silenceState, type Silence } from '../shared-state.ts'

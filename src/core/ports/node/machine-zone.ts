@@ -33,6 +33,7 @@ export function zoneFilesIn(directories: readonly string[]): ZoneFiles {
   }
   return {
     read: (name) => (isUtc(name) ? null : firstOf((directory) => decodeZoneFile(readFileSync(join(directory, name))))),
+    runtimeVersion: process.versions['tz'] ?? null,
     names: () => firstOf(namesIn) ?? [],
     source: () =>
       firstOf((directory) => (readdirSync(directory).length > 0 ? { directory, version: versionIn(directory) } : null)),

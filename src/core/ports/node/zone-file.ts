@@ -77,8 +77,8 @@ function changeMs(text: string, year: number, before: ClockOffset): number {
 }
 
 /**
- * @param date `Mmonth.week.weekday`, where week 5 is the last one; `Jday`, which counts from 1 and omits 29 February; or
- *   a day that counts from 0.
+ * @param date `Mmonth.week.weekday`, where week 5 is the last one; `Jday`, which counts from 1 and omits 29 February;
+ *   or a day that counts from 0.
  */
 function midnightMs(date: string, year: number): number {
   if (date.startsWith('M')) {

@@ -1,8 +1,8 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they
 // currently affect. Below them are the schedules, and the time intervals that are muting alerts.
 //
-// In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form. `edit`
-// or `copy` fills the form from a schedule.
+// In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form.
+// `edit` or `copy` fills the form from a schedule.
 import { BellOff, Plus } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import {
@@ -99,10 +99,9 @@ export default function SilencesPage() {
     })
 
   const isEditing = parameters.has('new') && may('silence')
-  const templateId = parameters.get('edit') ?? parameters.get('copy')
-  const original = schedules.answer?.data.find((one) => one.id === templateId)
-  const template = original && { schedule: original, isReplaced: parameters.has('edit') }
-  const hasFormData = (id === '' || answer !== null) && (templateId === null || template !== undefined)
+  const template = templateOf(parameters, schedules.answer?.data ?? [])
+  const needsTemplate = parameters.has('edit') || parameters.has('copy')
+  const hasFormData = (id === '' || answer !== null) && (!needsTemplate || template !== undefined)
   /** @param createdId '' if the form has created no silence. */
   const closeForm = (createdId: string): void => {
     // Replaces the history entry, because the back button must not offer to set the same silence again
@@ -124,12 +123,7 @@ export default function SilencesPage() {
     matches(words, `${matchersText(one.matchers)} ${one.comment} ${one.createdBy} ${one.id}`)
   const shownSchedules = (schedules.answer?.data ?? []).filter(isSelected)
   // The row of a schedule has its next windows, so their silences are shown only on request
-  const isInSchedule = (silence: Silence): boolean => {
-    const scheduleId = parseOccurrenceId(silence.id)?.scheduleId
-    return (
-      state.length === 0 && silence.status.state === 'pending' && shownSchedules.some((one) => one.id === scheduleId)
-    )
-  }
+  const isInSchedule = (silence: Silence): boolean => state.length === 0 && isNextWindow(silence, shownSchedules)
   const shown = all.filter((one) => wanted.includes(one.status.state) && isSelected(one) && !isInSchedule(one))
   const shownIntervals = id === '' && intervals !== null ? intervals.filter(({ name }) => matches(words, name)) : []
   // "No silences" must not suggest that nothing is muted
@@ -179,15 +173,7 @@ export default function SilencesPage() {
           </Notice>
         )}
       </div>
-      {isEmpty && (
-        <Empty icon={BellOff} title="No silences">
-          {id !== ''
-            ? `There is no silence ${id}. Expired silences are deleted after some time.`
-            : all.length > 0
-              ? 'None matches the filter. Expired silences are shown only on request.'
-              : 'A silence stops the notifications of matching alerts for a while, for example during maintenance.'}
-        </Empty>
-      )}
+      {isEmpty && <NoSilences id={id} hasOthers={all.length > 0} />}
       <div class={styles.container}>
         {shown.length > 0 && (
           <List>
@@ -207,6 +193,29 @@ export default function SilencesPage() {
       {shownIntervals.length > 0 && <MutingIntervals intervals={shownIntervals} />}
     </>
   )
+}
+
+/** @param id the selected silence; '' if none is selected. */
+function NoSilences({ id, hasOthers }: Readonly<{ id: string; hasOthers: boolean }>) {
+  return (
+    <Empty icon={BellOff} title="No silences">
+      {id !== ''
+        ? `There is no silence ${id}. Expired silences are deleted after some time.`
+        : hasOthers
+          ? 'None matches the filter. Expired silences are shown only on request.'
+          : 'A silence stops the notifications of matching alerts for a while, for example during maintenance.'}
+    </Empty>
+  )
+}
+
+function isNextWindow({ id, status }: Silence, schedules: readonly ScheduleResponse[]): boolean {
+  const scheduleId = parseOccurrenceId(id)?.scheduleId
+  return status.state === 'pending' && schedules.some((one) => one.id === scheduleId)
+}
+
+function templateOf(parameters: URLSearchParams, schedules: readonly ScheduleResponse[]): ScheduleTemplate | undefined {
+  const schedule = schedules.find(({ id }) => id === (parameters.get('edit') ?? parameters.get('copy')))
+  return schedule && { schedule, isReplaced: parameters.has('edit') }
 }
 
 type FormProps = Readonly<{

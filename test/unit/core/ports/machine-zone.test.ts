@@ -11,7 +11,7 @@ import {
   setZoneFiles,
   timeZone,
 } from '../../../../src/core/base/time-zone.ts'
-import { unknownZone } from '../../../../src/core/base/zone-names.ts'
+import { unknownZone } from '../../../../src/alerting/alertmanager/muting/zone-names.ts'
 import { zoneFilesIn } from '../../../../src/core/ports/node/machine-zone.ts'
 import { scheduleDraft } from '../../../support/alertmanager/schedules.ts'
 
@@ -34,7 +34,7 @@ function writeZone(name: string, hours: number, rule = ''): void {
   part.writeUInt32BE(1, 36)
   part.writeUInt32BE(4, 40)
   part.writeInt32BE(hours * 3600, 44)
-  part.write('XXX', 50)
+  part.write('ABC', 50)
   mkdirSync(dirname(join(directory, name)), { recursive: true })
   writeFileSync(join(directory, name), Buffer.concat([part, part, Buffer.from(`\n${rule}\n`)]))
 }

@@ -54,13 +54,7 @@ const noRecurrence: RecurrenceFields = { time: '02:00', days: [], cron: '', time
 /** A schedule to start from. A schedule cannot change, so an edit adds a new one and then ends this one. */
 export type ScheduleTemplate = Readonly<{ schedule: ScheduleResponse; isReplaced: boolean }>
 
-export function SilenceForm({
-  edited,
-  template,
-  filter,
-  comment,
-  done,
-}: {
+type Props = Readonly<{
   /** The silence to change; null for a new one. With the id '', it is only the template for a new one. */
   edited: (Draft & Readonly<{ id: string }>) | null
   template?: ScheduleTemplate | undefined
@@ -69,7 +63,9 @@ export function SilenceForm({
   comment: string
   /** Closes the form. `id` is that of a new silence or schedule, for an undo; '' after an edit or a cancellation. */
   done: (id: string) => void
-}) {
+}>
+
+export function SilenceForm({ edited, template, filter, comment, done }: Props) {
   const source = template?.schedule ?? edited
   const initialMatchers =
     source === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(source.matchers)
@@ -135,22 +131,12 @@ export function SilenceForm({
     const saved = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
     return id === '' ? saved.silenceID : ''
   }
-  const saveSchedule = async (): Promise<string> => {
-    const body = { ...subject, ...recurrence }
-    const { id } = await sendChange<ScheduleResponse>('POST', alertmanagerPath(schedulesPath), body)
-    if (!template?.isReplaced) return id
-
-    await sendChange('DELETE', alertmanagerPath(schedulePath(template.schedule.id))).catch((thrown: unknown) => {
-      throw new Error(`The new schedule is set, but the old one could not be ended: ${messageOf(thrown)}`)
-    })
-    return ''
-  }
 
   const send = async (): Promise<void> => {
     setSending(true)
     try {
       remember('author', author)
-      leave(await (isOnce ? saveSilence() : saveSchedule()))
+      leave(await (isOnce ? saveSilence() : saveSchedule({ ...subject, ...recurrence }, template)))
     } catch (thrown) {
       setProblem(messageOf(thrown))
       setSending(false)
@@ -167,6 +153,7 @@ export function SilenceForm({
     author === '' && 'your name',
     why === '' && 'a comment',
   ].filter((what) => what !== false)
+  const offeredRepeats = repeats.filter(([one]) => one !== 'once' || !template?.isReplaced)
   const isReady = missing.length === 0
   // Rank 0 is the highest severity
   const critical = found?.filter(({ labels }) => rankOf(labels) === 0).length ?? 0
@@ -179,14 +166,7 @@ export function SilenceForm({
         if (isReady && !isSending) void send()
       }}
     >
-      {stored === null && (
-        <Segments
-          label="Repeat"
-          value={repeat}
-          choose={chooseRepeat}
-          options={repeats.filter(([one]) => one !== 'once' || !template?.isReplaced)}
-        />
-      )}
+      {stored === null && <Segments label="Repeat" value={repeat} choose={chooseRepeat} options={offeredRepeats} />}
       <MatchersInput text={text} startsAsText={text !== initialMatchers} set={(next) => change({ text: next })} />
       {isOnce ? (
         <TimeInputs start={start} duration={span} times={times} change={changeTimes} />
@@ -245,6 +225,17 @@ export function SilenceForm({
       {!isReady && <p class={styles.missing}>Still missing: {missing.join(', ')}.</p>}
     </form>
   )
+}
+
+/** Returns the id for `done`. */
+async function saveSchedule(body: Recurrence, template: ScheduleTemplate | undefined): Promise<string> {
+  const { id } = await sendChange<ScheduleResponse>('POST', alertmanagerPath(schedulesPath), body)
+  if (!template?.isReplaced) return id
+
+  await sendChange('DELETE', alertmanagerPath(schedulePath(template.schedule.id))).catch((thrown: unknown) => {
+    throw new Error(`The new schedule is set, but the old one could not be ended: ${messageOf(thrown)}`)
+  })
+  return ''
 }
 
 type MatchersProps = Readonly<{ text: string; startsAsText: boolean; set: (text: string) => void }>

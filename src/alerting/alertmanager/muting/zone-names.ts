@@ -1,6 +1,6 @@
 // Checks names of time zones. The runtime accepts names that the time zone database (tzdata) lacks, and may mean an
 // unexpected place by them: BST is Bangladesh, and CST is Chicago. Go refuses these names.
-import { hasZoneFile, runtimeZoneName, zoneFileNames } from './time-zone.ts'
+import { hasZoneFile, runtimeZoneName, zoneFileNames } from '../../../core/base/time-zone.ts'
 
 /** `zoneInUse` is the zone for which the runtime takes the name; null if it does not know the name either. */
 export type UnknownZone = Readonly<{ zoneInUse: string | null; advice: string }>
