@@ -10,7 +10,7 @@ import type { MetricFamily, MetricsRegistry } from '../../src/core/base/metrics.
 import { sameValue } from '../../src/core/base/secret.ts'
 import { sliceMs, takeSlices } from '../../src/core/base/slices.ts'
 import type { Steps } from '../../src/core/base/steps.ts'
-import { noteWork } from '../../src/core/base/work.ts'
+import { noteWork } from '../../src/core/base/thread/work.ts'
 import type { Appender } from '../../src/core/model/appender.ts'
 import { compareText, type Labels } from '../../src/core/model/labels.ts'
 import type { TargetGroup } from '../../src/core/model/target-group.ts'

@@ -4,6 +4,8 @@
 //
 // A request's `reservation` identifies its query in the pool of query memory, which also knows whether a rule runs that
 // query. Requests of rules have priority.
+import { noteProgress } from '../../src/core/base/thread/progress.ts'
+import { noteWork } from '../../src/core/base/thread/work.ts'
 import { PromhiveError, queryFailureDetail } from '../../src/core/base/errors.ts'
 import { hiveShardsMax } from '../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
@@ -103,6 +105,7 @@ export class RequestDispatcher {
   /** Starts a request. The response is sent synchronously unless the handler pauses or returns a promise. */
   #begin(request: WorkerRequest): void {
     const { send, close, memory, damage } = this.#deps
+    noteWork('request', request.op)
     if (request.op === closeWorker.name) {
       close((request.body as RequestOf<typeof closeWorker>).isSaved)
       send({ kind: 'answer', id: request.id, body: null })
@@ -159,6 +162,7 @@ export class RequestDispatcher {
       // Long handlers call this regularly. Once the time slice is over, it serves records and other requests, and
       // returns true. `freeze` first fixes the handler's view of the data, so that the records do not change it.
       pause(freeze) {
+        noteProgress()
         if (!tasks.isSliceOver()) return false
         freeze()
         takeMessages()

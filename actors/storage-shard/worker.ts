@@ -8,6 +8,7 @@
 import type { Logger } from '../../src/core/base/logger.ts'
 import { MetricsRegistry, type HistogramMetric } from '../../src/core/base/metrics.ts'
 import { SharedPages } from '../../src/core/base/memory/shared-pages.ts'
+import { noteWork } from '../../src/core/base/thread/work.ts'
 import type { WorkerPort } from '../../src/core/ports/compute.ts'
 import { ChunkStore } from '../../src/storage/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../src/storage/tsdb/head/exemplars.ts'
@@ -209,6 +210,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   /** @param state `busy` if a request runs further up the call stack. */
   const receive = (message: ToWorker, state: 'busy' | 'idle'): void => {
     if (hasFailed) return
+    noteWork('message', message.kind)
     // Queries that fix their view of the head from now on must see these records
     if (message.kind === 'records') head.views.advance()
     memory.pool.setHeadBytes(setup.worker, headBytes(head))

@@ -2,6 +2,7 @@
 
 export const manualTopics = {
   reloadFailed: 'runbook-server#a-reload-has-failed',
+  processStuck: 'runbook-server#the-process-was-stuck',
   seriesRefused: 'runbook-server#new-series-are-refused',
   lateSamples: 'troubleshooting#samples-are-missing',
   nobodyNotified: 'troubleshooting#nobody-is-notified',

@@ -56,9 +56,9 @@ export async function build(target = join(root, 'dist')): Promise<void> {
 
   const modules = new Set<string>()
   await bundle(modules, entries.serve, { dir: join(draft, 'cli/serve'), codeSplitting: { groups: serverGroups() } })
-  // These programs start storage workers, so each needs the entry point of threads. The prefix keeps the thread's
+  // These programs start workers, so each needs the entry point of threads. The prefix keeps the thread's
   // chunks apart from the program's in the same directory.
-  for (const program of ['serve', 'tool', 'try']) {
+  for (const program of ['serve', 'tool', 'try', 'alertmanager']) {
     await bundle(modules, entries.thread, { dir: join(draft, 'cli', program), chunkFileNames: 'thread-[name].cjs' })
   }
   for (const thread of ['worker', 'history'] as const) {

@@ -16,7 +16,7 @@ import { historyFlagTable } from './history-flags.ts'
 import { hiveFlagTable } from './hive-flags.ts'
 import { kubernetesFlagTable } from './kubernetes-flags.ts'
 import { embeddedPushgatewayFlagTable } from './pushgateway-flags.ts'
-import { expandEnvFlag, webConfigFileFlag, webRoutePrefixFlag } from './shared-flags.ts'
+import { expandEnvFlag, stallTimeoutFlag, webConfigFileFlag, webRoutePrefixFlag } from './shared-flags.ts'
 import {
   bool,
   choice,
@@ -302,6 +302,7 @@ export const serveFlagTable = [
     agent: bool(
       'Only scrape, and send the samples by remote write. An agent takes the flags --storage.agent.*, and refuses those for the database, queries, rules and the hive.',
     ),
+    ...stallTimeoutFlag,
     'log.level': choice(
       {
         values: ['debug', 'info', 'warn', 'error'],

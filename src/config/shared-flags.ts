@@ -1,9 +1,15 @@
 // Flags that several commands share.
-import { bool, choice, text } from './flag-table.ts'
+import { bool, choice, duration, text } from './flag-table.ts'
 
 export const expandEnvFlag = {
   'config.expand-env': bool(
     'Replace ${env:NAME} and ${env:NAME:-default} in the values of prometheus.yml and alertmanager.yml.',
+  ),
+}
+export const stallTimeoutFlag = {
+  'process.stall-timeout': duration(
+    '5m',
+    'End with a failure if the main thread or a storage worker is stuck for this long; at least 1s. 0: never.',
   ),
 }
 export const webConfigFileFlag = {

@@ -3,6 +3,7 @@
 //   samples   `take` and `give` count those that the query holds
 //   memory    `reserve` and `release` count estimated bytes; `settle` replaces the estimates by a measurement
 //   time      `tick` counts work, and now and then calls `poll`, which checks the deadline and cancellation
+import { noteProgress } from '../core/base/thread/progress.ts'
 import { PromhiveError, type QueryFailure } from '../core/base/errors.ts'
 import type { MemoryAccount } from '../core/base/query-memory/account.ts'
 
@@ -174,6 +175,7 @@ export class Budget {
 
   poll(mayPause = true): void {
     this.#work = 0
+    noteProgress()
     const { isCanceled, deadlineMs, nowMs, pause } = this.#options
     if (isCanceled !== undefined && isCanceled())
       throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')

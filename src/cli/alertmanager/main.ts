@@ -4,10 +4,14 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { errnoOf } from '../../core/base/file-errors.ts'
 import { clientBytes, compileLimit } from '../../core/base/memory/client-memory.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import { nodeCompute } from '../../core/ports/node/compute.ts'
 import { setSmallHeapFlags } from '../../core/ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../core/ports/node/logger.ts'
 import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
+import type { StallOptions } from '../../core/ports/node/stalls/stall-watch.ts'
+import { stallRecordPath } from '../../core/ports/stall-record.ts'
 import { AlertmanagerServer } from '../../server/alertmanager/server.ts'
 import { alertmanagerSettings } from '../../server/alertmanager/settings.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
@@ -32,7 +36,8 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
   }
   const { flags, features } = parsed
   loadMachineZones()
-  const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
+  const logFormat = flags['log.format'] as LogFormat
+  const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: logFormat })
   const ended = Promise.withResolvers<void>()
   let server: AlertmanagerServer | null = null
   try {
@@ -50,7 +55,10 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
       ended.resolve()
     })
     process.on('SIGHUP', () => void server?.reload().catch(() => {}))
+    const timeoutMs = flags['process.stall-timeout']
+    const watchStalls = timeoutMs > 0 ? await startWatcher(logger) : null
     await server.start()
+    watchStalls?.({ timeoutMs, recordPath: stallRecordPath(flags['storage.path']), logFormat })
     await ended.promise
     await server.stop()
     return 0
@@ -60,5 +68,17 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     else logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
     await server?.stop().catch(() => {})
     return 1
+  }
+}
+
+/** Starts the thread that will watch this one. Null if that fails, which must not keep the Alertmanager from paging. */
+async function startWatcher(logger: Logger): Promise<((options: StallOptions) => void) | null> {
+  const compute = nodeCompute()
+  try {
+    await compute.startWatcher()
+    return (options) => compute.watchStalls(options)
+  } catch (thrown) {
+    logger.warn({ err: messageOf(thrown) }, 'Cannot start a thread, so --process.stall-timeout has no effect')
+    return null
   }
 }

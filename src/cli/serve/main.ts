@@ -15,6 +15,7 @@ import { flushLogs, nodeLogger, type LogFormat, type LogLevel } from '../../core
 import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
 import { nextTurn } from '../../core/ports/node/turn.ts'
+import { stallRecordPath } from '../../core/ports/stall-record.ts'
 import type { AccessFile } from '../../web/login/access-file.ts'
 import { serverAccess } from '../../server/access.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
@@ -87,10 +88,8 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   }
 
   loadMachineZones()
-  const logger = nodeLogger({
-    level: parsed.flags['log.level'] as LogLevel,
-    format: parsed.flags['log.format'] as LogFormat,
-  })
+  const logFormat = parsed.flags['log.format'] as LogFormat
+  const logger = nodeLogger({ level: parsed.flags['log.level'] as LogLevel, format: logFormat })
   logFlagNotices(parsed, logger)
 
   // The storage workers load their code while this thread loads the rest
@@ -220,6 +219,10 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   if (configFiles.usesCopy()) void server.reload().catch(() => {})
 
   const onStarted = (): void => {
+    // Only now, because a recovery may take any time
+    const timeoutMs = settings.flags['process.stall-timeout']
+    if (timeoutMs > 0)
+      compute.watchStalls({ timeoutMs, recordPath: stallRecordPath(settings.dataDirectory), logFormat })
     startProfilerAndCacheCodeLater(() => profiler.watch())
     // A client that connected earlier would have to wait for the whole recovery
     const socket = settings.flags['config.reload-socket']

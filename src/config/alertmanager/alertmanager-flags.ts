@@ -9,6 +9,7 @@ import { alertmanagerHelp } from '../help/server-help.ts'
 import { regexProblem } from '../../core/model/regex.ts'
 import {
   expandEnvFlag,
+  stallTimeoutFlag,
   loggingFlags,
   webConfigFileFlag,
   webRoutePrefixFlag,
@@ -147,6 +148,7 @@ export const alertmanagerFlagTable = flagTable({
     { placeholder: '<name>' },
     'Features to enable: alert-names-in-metrics, receiver-name-in-metrics, group-key-in-metrics, classic-mode, utf8-strict-mode, event-recorder, muted-alerts-in-nflog. Accepted, but without effect: auto-gomemlimit.',
   ),
+  ...stallTimeoutFlag,
   ...loggingFlags,
 })
 

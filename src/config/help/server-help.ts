@@ -61,6 +61,7 @@ export const serveHelp: CommandHelp = {
     { title: 'NATS', prefixes: ['cluster.nats', 'cluster.hive'], guide: 'nats.md' },
     { title: 'Kubernetes', prefixes: ['kubernetes.'], guide: 'kubernetes.md' },
     { title: 'Agent', prefixes: ['agent', 'storage.agent.'], guide: 'configuration.md#agents' },
+    { title: 'Process', prefixes: ['process.'] },
     { title: 'Logging', prefixes: ['log.'] },
     {
       title: 'Without effect',
@@ -90,6 +91,7 @@ export const alertmanagerHelp: CommandHelp = {
     { title: 'High availability', prefixes: ['cluster.'] },
     { title: 'Kubernetes', prefixes: ['kubernetes.'], guide: 'kubernetes.md' },
     { title: 'Connect and gRPC', prefixes: ['api.connect.'] },
+    { title: 'Process', prefixes: ['process.'] },
     { title: 'Logging', prefixes: ['log.'] },
     { title: 'Without effect', prefixes: ['auto-gomemlimit', 'dispatch.maintenance-interval'] },
   ],

@@ -1,3 +1,5 @@
+import { noteProgress } from './thread/progress.ts'
+
 /** Work that a step may ask to be done outside of this thread before the next step. */
 export type Pause = (() => Promise<void>) | undefined
 
@@ -13,6 +15,7 @@ export function finishSteps<T>(steps: Steps<T>): T {
   for (;;) {
     const { done, value } = steps.next()
     if (done === true) return value
+    noteProgress()
   }
 }
 

@@ -51,6 +51,7 @@ import { alertmanagerBackend } from './backend.ts'
 import { readClusterTls } from './cluster-tls.ts'
 import { checked, fingerprintOf, loadTemplates } from './config-file.ts'
 import type * as KubernetesModule from './kubernetes-configs.ts'
+import { reportLastStall } from '../last-stall.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import { SavedRoutes } from './saved-routes.ts'
 import type { AlertmanagerSettings } from './settings.ts'
@@ -215,6 +216,8 @@ export class AlertmanagerServer {
       clusterTls: flags['cluster.tls-config'] === '' ? null : readClusterTls(flags['cluster.tls-config']),
     })
     const { alertmanager, runtime } = this.#open
+    if (host === undefined)
+      reportLastStall(this.#settings.dataDirectory, { disk, clock, notices: this.#notices, logger })
     const usesCopy = this.#files.usesCopy()
     await this.#finishApplying(config)
     // After a start with the copy, the reload fails, which shows the problem in the log, on pages and in metrics

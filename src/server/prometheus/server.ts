@@ -17,6 +17,7 @@ import { limitThreadCaches } from '../../core/base/memory/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../web/api/prometheus/prometheus-api.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { retentionOf, stateRetention, unlimitedRetention } from '../../storage/retention/stated-retention.ts'
+import { reportLastStall } from '../last-stall.ts'
 import { RetentionNotices } from '../storage/retention-notices.ts'
 import { showStorageProblems } from '../storage/storage-notices.ts'
 import { notices } from '../../web/api/prometheus/notifications.ts'
@@ -230,6 +231,8 @@ export class Server {
     // Runs the reloads that were queued during the start
     this.#configuration.begin()
     this.#shared.notifications.remove(notices.starting)
+    const { outside, clock, notifications } = this.#shared
+    reportLastStall(dataDirectory, { disk: outside.disk, clock, notices: notifications, logger: this.#logger })
     this.#startChecks()
     this.#logReady(storage)
     this.#startHousekeeping(this.#opened)

@@ -50,7 +50,7 @@ const retentionTimeDefaultMs = 15 * 86_400_000
 
 /** The flags that `serve` supports. If another flag has a value other than its default, it is refused with its name. */
 export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
-  'config.file', 'config.expand-env', 'config.fallback-path', 'config.reload-socket',
+  'config.file', 'config.expand-env', 'config.fallback-path', 'config.reload-socket', 'process.stall-timeout',
   'auto-gomemlimit', 'auto-gomemlimit.ratio', 'config.auto-reload', 'config.auto-reload-interval', 'web.listen-address',
   'web.config.file', 'web.access.file', 'web.read-timeout', 'web.max-connections', 'web.max-notifications-subscribers',
   'web.external-url', 'web.route-prefix', 'web.enable-lifecycle', 'web.open-probes', 'web.enable-admin-api',

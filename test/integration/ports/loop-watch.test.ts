@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest'
-import { noteWork } from '../../../src/core/base/work.ts'
+import { noteWork } from '../../../src/core/base/thread/work.ts'
 import { LoopWatch } from '../../../src/core/ports/node/loop-watch.ts'
 
 afterEach(() => new LoopWatch({}).stop())

@@ -72,14 +72,14 @@ export function merged(a: DeliveryRecord, b: DeliveryRecord): DeliveryRecord {
   const failures = [a.failure, b.failure]
     .filter((failure) => failure !== null)
     .filter(({ firstOrder }) => firstOrder > (clearedOrder ?? -Infinity))
-  const last = failures.toSorted((x, y) => x.order - y.order).at(-1)
-  if (last === undefined) return { success, failure: null, clearedOrder }
+  const [earlier, later] = failures.toSorted((x, y) => x.order - y.order)
+  if (earlier === undefined || later === undefined) return { success, failure: earlier ?? null, clearedOrder }
 
   const failure = {
-    ...last,
-    firstOrder: Math.min(...failures.map(({ firstOrder }) => firstOrder)),
-    sinceMs: Math.min(...failures.map(({ sinceMs }) => sinceMs)),
-    hasGivenUp: failures.some(({ hasGivenUp }) => hasGivenUp),
+    ...later,
+    firstOrder: Math.min(earlier.firstOrder, later.firstOrder),
+    sinceMs: Math.min(earlier.sinceMs, later.sinceMs),
+    hasGivenUp: earlier.hasGivenUp || later.hasGivenUp,
   }
   return { success, failure, clearedOrder }
 }

@@ -348,7 +348,7 @@ export class IntegrationNotifier {
     return result
   }
 
-  /** Whether an attempt has failed because of a reload, a stop or a partition, which says nothing about the receiver. */
+  /** Whether a reload, a stop or a partition has made an attempt fail, which says nothing about the receiver. */
   #wasInterrupted(round: Round, result: Extract<SendResult, { kind: 'failed' }>): boolean {
     return (this.#ending.isLeaving && result.retry) || this.#hasRejoined(round)
   }

@@ -1,5 +1,5 @@
 // The clock and timers of Node. A process that only waits for timers may end.
-import { noteWork } from '../../base/work.ts'
+import { noteWork } from '../../base/thread/work.ts'
 import type { Clock, Timer } from '../clock.ts'
 
 /** setTimeout is limited to 32 bits of milliseconds. Longer delays are divided. */

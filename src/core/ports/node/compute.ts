@@ -16,6 +16,8 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { errnoOf } from '../../base/file-errors.ts'
 import type { Compute, RunningWorker, WorkerEntry, WorkerPort } from '../compute.ts'
 import { threadLimits } from './heap-flags.js'
+import { StallWatch, type StallOptions, type StallSetup } from './stalls/stall-watch.ts'
+import { newProgressCells } from './stalls/thread-state.ts'
 import type { ProfileResponse, ProfileOrder } from './thread-profiler.ts'
 
 export type NodeComputeOptions = Readonly<{
@@ -29,19 +31,30 @@ export type NodeComputeOptions = Readonly<{
  * The first message to a thread: the programs of the thread and the worker, both built (.cjs) or sources, and the
  * directory of the compile cache. The worker's setup follows.
  */
-export type WorkerStart = Readonly<{ thread: string; module: string; port: MessagePort; codeCache: string | undefined }>
+export type WorkerStart = Readonly<{
+  thread: string
+  module: string
+  port: MessagePort
+  codeCache: string | undefined
+  progressCells: Int32Array
+}>
 /** Messages from the thread on its parent port. All others use the worker's own port. */
 export type WorkerNotice =
   | Readonly<{ kind: 'loaded' | 'ready' }>
   | Readonly<{ kind: 'profile'; id: number; answer: ProfileResponse }>
   | Readonly<{ kind: 'no profile'; id: number; why: string }>
 /** Messages to the thread on this port, after its setup. */
-export type ThreadOrder = Readonly<{ kind: 'profile'; id: number; order: ProfileOrder }>
+export type ThreadOrder =
+  Readonly<{ kind: 'profile'; id: number; order: ProfileOrder }> | Readonly<{ kind: 'watch stalls'; setup: StallSetup }>
 
 export interface NodeCompute extends Compute {
   prepare(entry: WorkerEntry, count: number): Promise<() => void>
   /** Threads of running workers. `profile` rejects if the thread ends before it answers. */
   threads(): readonly Readonly<{ name: string; profile: (order: ProfileOrder) => Promise<ProfileResponse> }>[]
+  /** From now on, ends the process if the main thread or a worker is stuck. Watching the former takes a worker. */
+  watchStalls(options: StallOptions): void
+  /** Starts a worker that has no work, and only watches the main thread. */
+  startWatcher(): Promise<void>
 }
 
 type Thread = {
@@ -49,6 +62,7 @@ type Thread = {
   readonly module: string
   readonly worker: Worker
   readonly port: MessagePort
+  readonly progressCells: Int32Array
   readonly profiles: Map<number, PromiseWithResolvers<ProfileResponse>>
   why: string
   ready: boolean
@@ -77,9 +91,16 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   const started = [...(options.threads ?? [])]
   const threads = new Set<Thread>()
   let orders = 0
+  let stalls: StallWatch | null = null
+  const watchEachOther = ({ name, worker, progressCells }: Thread): void => {
+    if (stalls === null) return
+    worker.once('exit', stalls.watch({ name, workerId: worker.threadId, cells: progressCells }))
+    worker.postMessage({ kind: 'watch stalls', setup: stalls.setup } satisfies ThreadOrder)
+  }
   const thread = (entry: WorkerEntry): Thread => {
     const { port1, port2 } = new MessageChannel()
-    const start: WorkerStart = { thread: program, module: entry.module.href, port: port2, codeCache }
+    const progressCells = newProgressCells()
+    const start: WorkerStart = { thread: program, module: entry.module.href, port: port2, codeCache, progressCells }
     const name = `worker-${++ids}`
     const { resourceLimits = threadLimits } = options
     const worker = started.shift() ?? new Worker(first, { name, resourceLimits })
@@ -89,6 +110,7 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
       module: start.module,
       worker,
       port: port1,
+      progressCells,
       profiles: new Map(),
       why: '',
       ready: false,
@@ -132,6 +154,13 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
             return response.promise.finally(() => profiles.delete(id))
           },
         })),
+    watchStalls(options) {
+      stalls = StallWatch.ofMainThread(options)
+      for (const one of threads) if (one.ready) watchEachOther(one)
+    },
+    async startWatcher() {
+      await this.start({ module: new URL(program), inline: () => {} }, null, () => {})
+    },
     async prepare(entry, count) {
       const made: Thread[] = []
       const discard = (): void => {
@@ -167,6 +196,7 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
             made.profiles.get(notice.id)?.reject(new PromhiveError('UNAVAILABLE', notice.why))
           if (notice.kind !== 'ready') return
           made.ready = true
+          watchEachOther(made)
           resolve({ id, ...port, end: async () => void ((made.why ||= 'ended'), await worker.terminate()) })
         })
         worker.on('exit', () => {

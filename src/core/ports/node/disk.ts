@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
 import { pathExists } from './exists.ts'
 import { errnoOf, isShortage } from '../../base/file-errors.ts'
+import { beginDiskCall, endDiskCall } from '../../base/thread/progress.ts'
 import type { Disk, DiskFile } from '../disk.ts'
 import { checkRoom } from '../disk-reserve.ts'
 import { isForeignFile } from '../foreign-files.ts'
@@ -30,6 +31,7 @@ export function nodeDisk(): Disk {
       return { bytes: Number(stat.blocks) * 512, isDirectory, sharedId }
     },
     list(path) {
+      beginDiskCall()
       try {
         return fs
           .readdirSync(path)
@@ -38,6 +40,8 @@ export function nodeDisk(): Disk {
       } catch (thrown) {
         if (errnoOf(thrown) === 'ENOENT') return []
         throw diskError('list', path, thrown)
+      } finally {
+        endDiskCall()
       }
     },
     makeDirectory: (path) => attempt('create directory', path, () => makeDirectory(path)),
@@ -116,6 +120,7 @@ class NodeFile implements DiskFile {
   }
   read(into: Uint8Array, position: number): number {
     let filled = 0
+    beginDiskCall()
     try {
       while (filled < into.length) {
         const got = fs.readSync(this.#fd, into, filled, into.length - filled, position + filled)
@@ -124,16 +129,21 @@ class NodeFile implements DiskFile {
       }
     } catch (thrown) {
       throw diskError('read', this.path, thrown)
+    } finally {
+      endDiskCall()
     }
     return filled
   }
   write(bytes: Uint8Array, position: number): void {
     let written = 0
+    beginDiskCall()
     try {
       while (written < bytes.length)
         written += fs.writeSync(this.#fd, bytes, written, bytes.length - written, position + written)
     } catch (thrown) {
       throw diskError('write', this.path, thrown)
+    } finally {
+      endDiskCall()
     }
   }
   async writeSynced(parts: readonly Uint8Array[], position: number): Promise<void> {
@@ -209,10 +219,13 @@ function asBytes(buffer: Buffer): Uint8Array {
 }
 
 function attempt<T>(verb: string, path: string, action: () => T): T {
+  beginDiskCall()
   try {
     return action()
   } catch (thrown) {
     throw diskError(verb, path, thrown)
+  } finally {
+    endDiskCall()
   }
 }
 

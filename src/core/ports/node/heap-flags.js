@@ -64,13 +64,14 @@ export function setHeapFlags() {
   threads().setEnvironmentData('hasHeapFlags', true)
 }
 
-/** Whether this is a thread that was started after `setHeapFlags`, so that V8 refuses even valid compiled code. */
+/** Whether this is a thread that was started after flags were set, so that V8 refuses even valid compiled code. */
 export const isLateThread = () => !threads().isMainThread && threads().getEnvironmentData('hasHeapFlags') === true
 
 /** Sets flags for a small process. An Alertmanager with ten thousand alerts then needs 200 MiB less. */
 export function setSmallHeapFlags() {
   for (const [flag] of smallFlags) v8().setFlagsFromString(flag)
   setGrowth(growthPercent)
+  threads().setEnvironmentData('hasHeapFlags', true)
 }
 
 /** To be called first, so that no function is optimized while the program is loaded. */

@@ -5,6 +5,11 @@ import { messageOf } from '../../base/errors.ts'
 import { onFirstUse } from '../../base/first-use.ts'
 import { portOf, type WorkerNotice, type WorkerStart, type ThreadOrder } from './compute.ts'
 import { nameSourcesInStacks } from './source-places.ts'
+import { StallWatch } from './stalls/stall-watch.ts'
+import { exposeThread } from './stalls/thread-state.ts'
+
+/** The worker of a thread that only watches the main thread (`startWatcher`). */
+export function worker(): void {}
 
 /** @param setup resolves to the worker's setup. @param load imports a program, built or not. */
 export async function run(
@@ -13,6 +18,7 @@ export async function run(
   load: (url: string) => Promise<object>,
 ): Promise<void> {
   nameSourcesInStacks()
+  exposeThread(start.progressCells)
   const program = (await load(start.module)) as {
     worker?: (...args: Parameters<WorkerEntry['inline']>) => void | Promise<void>
   }
@@ -23,7 +29,9 @@ export async function run(
 
   // The inspector is loaded with the first profile
   const profiler = onFirstUse(async () => new (await import('./thread-profiler.ts')).ThreadProfiler())
-  parentPort!.on('message', ({ id, order }: ThreadOrder) => {
+  parentPort!.on('message', (message: ThreadOrder) => {
+    if (message.kind === 'watch stalls') return StallWatch.watchMainThread(message.setup)
+    const { id, order } = message
     profiler()
       .then((mine) => mine.do(order))
       .then(

@@ -7,7 +7,7 @@
 // that shard. A shard's modulus is the power of two by which it selects series hashes; a split doubles it.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { noteWork } from '../../../core/base/work.ts'
+import { noteWork } from '../../../core/base/thread/work.ts'
 import { backOffMs, restartDefault } from '../../../core/base/back-off.ts'
 import { close, newShard, noteApplied, unfollow } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'

@@ -2,7 +2,9 @@
 // requests. A job is a generator. Urgent jobs run first, one after the other; while one waits for the disk, a
 // non-urgent job may run.
 import { PromhiveError } from '../../../core/base/errors.ts'
+import { noteProgress } from '../../../core/base/thread/progress.ts'
 import type { Pause, Steps } from '../../../core/base/steps.ts'
+import { noteWork } from '../../../core/base/thread/work.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 
 /** A job's steps handle their own errors. */
@@ -64,6 +66,7 @@ export class WorkerJobs {
     const job = this.#jobs.find((one) => one.name === name)
     if (job === undefined) return
     while (this.#jobs.includes(job)) {
+      noteProgress()
       if (job.steps.next().done === true) this.#end(job)
     }
   }
@@ -117,6 +120,7 @@ export class WorkerJobs {
   #slice(): void {
     const until = this.#clock.monotonicMs() + this.#sliceMs
     for (let job = this.#next(); job !== undefined; job = this.#next()) {
+      noteWork('job', job.name)
       this.#took(job, job.steps.next())
       if (this.#clock.monotonicMs() >= until) return
     }

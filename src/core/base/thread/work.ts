@@ -1,5 +1,6 @@
 // Records what the thread is doing, so that src/core/ports/node/loop-watch.ts can name the work that blocks the event
 // loop. Costs little if nobody listens.
+import { publishWork } from './progress.ts'
 
 let listener: ((kind: string, detail: string) => void) | null = null
 
@@ -9,6 +10,7 @@ let listener: ((kind: string, detail: string) => void) | null = null
  * @param kind one of a few kinds, which becomes the label of a metric. @param detail identifies the work in the log.
  */
 export function noteWork(kind: string, detail = ''): void {
+  publishWork(kind, detail)
   if (listener !== null) listener(kind, detail)
 }
 

@@ -1,0 +1,54 @@
+// Measures for how long a thread has been stuck. Time without progress counts only if the thread has itself to blame:
+//
+//   it computes                        its CPU time counts, so a starved thread gets longer
+//   it sleeps, as on a lock or a pipe  the time counts
+//   it waits for the disk or for swap  nothing counts
+//   it is stopped, or cannot be seen   nothing counts
+//
+// One check adds at most one interval of sleep, so the time for which a machine was suspended does not count either.
+
+/** `unknown`: the system does not show the states of threads, so all time counts like sleep. */
+export type ThreadState =
+  | Readonly<{ kind: 'running' | 'sleeping' | 'held'; cpuMs: number }>
+  | Readonly<{ kind: 'unknown' }>
+  | Readonly<{ kind: 'unreadable' }>
+
+export type ThreadView = Readonly<{
+  /** Changes with each progress. */
+  progress(): number
+  isInDiskCall(): boolean
+  state(): ThreadState
+}>
+
+export class StallMeter {
+  readonly #thread: ThreadView
+  readonly #intervalMs: number
+  #progress: number | null = null
+  /** The CPU time at the previous check, if that has found no progress. */
+  #cpuMs: number | null = null
+  #stuckMs = 0
+
+  constructor(thread: ThreadView, intervalMs: number) {
+    this.#thread = thread
+    this.#intervalMs = intervalMs
+  }
+
+  /** To be called at most once per interval. Returns the time for which the thread has been stuck. */
+  check(): number {
+    const progress = this.#thread.progress()
+    if (progress !== this.#progress || this.#thread.isInDiskCall()) {
+      this.#progress = progress
+      this.#cpuMs = null
+      this.#stuckMs = 0
+      return 0
+    }
+
+    const state = this.#thread.state()
+    if (state.kind === 'unreadable') return this.#stuckMs
+    if (state.kind === 'unknown') return (this.#stuckMs += this.#intervalMs)
+
+    const computedMs = state.cpuMs - (this.#cpuMs ?? state.cpuMs)
+    this.#cpuMs = state.cpuMs
+    return (this.#stuckMs += Math.max(computedMs, state.kind === 'sleeping' ? this.#intervalMs : 0))
+  }
+}

@@ -1,0 +1,69 @@
+// Logs what a stuck thread was doing, leaves a record for the next start, and kills the process.
+//
+// An orderly exit would wait for the stuck thread. Killing loses nothing that was acknowledged. Every step has a
+// deadline, because the disk or the reader of the log may hang too.
+import { write, writeFile, writeFileSync } from 'node:fs'
+import { runInThisContext } from 'node:vm'
+import { cell, lastWorkOf } from '../../../base/thread/progress.ts'
+import { printDuration } from '../../../model/duration.ts'
+import type { StallRecord } from '../../stall-record.ts'
+import { nodeLogger, type LogFormat } from '../logger.ts'
+import { stackOf } from './thread-stack.ts'
+
+/** `workerId` is Node's `threadId`; null for the main thread. */
+export type WatchedThread = Readonly<{ name: string; workerId: number | null; cells: Int32Array }>
+type Options = Readonly<{ timeoutMs: number; recordPath: string; logFormat: LogFormat; mainCells: Int32Array }>
+
+const stepMsMax = 2_000
+
+export async function endStuckProcess(stuck: WatchedThread, options: Options): Promise<void> {
+  const { timeoutMs, recordPath, logFormat, mainCells } = options
+  // Several workers may notice a stuck main thread at once
+  if (Atomics.exchange(mainCells, cell.isEnding, 1) === 1) return
+
+  try {
+    const { name: thread } = stuck
+    const lastWork = lastWorkOf(stuck.cells)
+    const record: StallRecord = { atMs: Date.now(), thread, timeoutMs, lastWork }
+    const fields = { thread, timeout: printDuration(timeoutMs), last_work: lastWork ?? undefined }
+    await inTime(
+      Promise.all([
+        logError(logFormat, fields, 'A thread is stuck, so the process ends (--process.stall-timeout)'),
+        new Promise((done) => writeFile(recordPath, JSON.stringify(record), done)),
+      ]),
+    )
+
+    const stack = await inTime(stackOf(stuck.workerId))
+    // A loop of promises is interrupted between two callbacks, and then has no frames
+    if (stack !== null && stack !== '')
+      await inTime(logError(logFormat, { thread, stack }, 'Stack of the stuck thread'))
+  } finally {
+    kill()
+  }
+}
+
+function inTime<T>(step: Promise<T>): Promise<T | null> {
+  return Promise.race([step, new Promise<null>((resolve) => setTimeout(resolve, stepMsMax, null))])
+}
+
+/** Writes to standard error itself, because the log of a worker goes through the main thread. */
+function logError(format: LogFormat, fields: Readonly<Record<string, unknown>>, message: string): Promise<unknown> {
+  return new Promise((done) => {
+    const destination = { write: (lines: string) => write(2, lines, done) }
+    nodeLogger({ level: 'error', format, destination }).error(fields, message)
+  })
+}
+
+function kill(): void {
+  process.kill(process.pid, 'SIGKILL')
+
+  // Process 1 of a container is still alive, because the kernel discards even this signal if it comes from inside. Only
+  // a fault ends it. Workers lack `process.abort`, so V8 is told to abort
+  try {
+    writeFileSync('/proc/self/coredump_filter', '0')
+  } catch {
+    // A core file, if the system writes one, then has all memory
+  }
+  process.getBuiltinModule('node:v8').setFlagsFromString('--allow-natives-syntax')
+  runInThisContext('%AbortJS("a thread is stuck")')
+}

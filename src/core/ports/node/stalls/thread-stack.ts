@@ -1,0 +1,35 @@
+// Gets the stack of another thread through V8's inspector, which interrupts running code. It opens no port.
+
+type Evaluated = Readonly<{ result?: Readonly<{ value?: unknown }> }>
+
+/** The frames of the interrupted code follow that of this expression. */
+const evaluation = { expression: 'Error.stackTraceLimit = 30, new Error().stack' }
+
+/**
+ * Never resolves while the thread is in a system call. Rejects if Node has no inspector.
+ * @param workerId the worker to inspect from the main thread; null to inspect the main thread from a worker.
+ */
+export function stackOf(workerId: number | null): Promise<string> {
+  return new Promise((resolve) => {
+    const session = new (process.getBuiltinModule('node:inspector').Session)()
+    const finish = (evaluated: Evaluated | undefined): void =>
+      resolve(String(evaluated?.result?.value).split('\n').slice(2).join('\n'))
+
+    if (workerId === null) {
+      session.connectToMainThread()
+      session.post('Runtime.evaluate', evaluation, (_, evaluated) => finish(evaluated))
+      return
+    }
+
+    session.connect()
+    session.on('NodeWorker.attachedToWorker', ({ params: { sessionId, workerInfo } }) => {
+      if (!workerInfo.title.startsWith(`[worker ${workerId}]`)) return
+      const message = JSON.stringify({ id: 1, method: 'Runtime.evaluate', params: evaluation })
+      session.post('NodeWorker.sendMessageToWorker', { sessionId, message })
+    })
+    session.on('NodeWorker.receivedMessageFromWorker', ({ params }) =>
+      finish((JSON.parse(params.message) as Readonly<{ result?: Evaluated }>).result),
+    )
+    session.post('NodeWorker.enable', { waitForDebuggerOnStart: false })
+  })
+}

@@ -1,0 +1,6 @@
+// The JSON file that a stuck process leaves for its next start (node/stalls/stall-report.ts).
+
+/** `thread` is `main`, or the name of a worker. */
+export type StallRecord = Readonly<{ atMs: number; thread: string; timeoutMs: number; lastWork: string | null }>
+
+export const stallRecordPath = (dataDirectory: string): string => `${dataDirectory}/stall.json`

@@ -1,0 +1,43 @@
+// Says on all pages and in the log that the previous process was ended because it was stuck.
+import { manualTopics } from '../../protocols/http/manual-topics.ts'
+import type { Notices } from '../alerting/alertmanager/storage-problems.ts'
+import { messageOf } from '../core/base/errors.ts'
+import type { Logger } from '../core/base/logger.ts'
+import { printDuration } from '../core/model/duration.ts'
+import type { Clock } from '../core/ports/clock.ts'
+import type { Disk } from '../core/ports/disk.ts'
+import { stallRecordPath, type StallRecord } from '../core/ports/stall-record.ts'
+
+type Dependencies = Readonly<{ disk: Disk; clock: Clock; notices: Notices; logger: Logger }>
+
+const shownMs = 24 * 3_600_000
+
+/** Removes the record, so that only one start reports it. */
+export function reportLastStall(dataDirectory: string, { disk, clock, notices, logger }: Dependencies): void {
+  const path = stallRecordPath(dataDirectory)
+  try {
+    if (!disk.exists(path)) return
+    const { text, details } = describe(disk.read(path))
+    notices.add(text, details, manualTopics.processStuck)
+    clock.after(shownMs, () => notices.remove(text))
+    logger.warn({}, [text, ...details].join(' '))
+    disk.remove(path)
+  } catch (thrown) {
+    logger.warn({ file: path, err: messageOf(thrown) }, 'Cannot read or remove the record of a stuck process')
+  }
+}
+
+function describe(bytes: Uint8Array): Readonly<{ text: string; details: readonly string[] }> {
+  try {
+    const { atMs, thread, timeoutMs, lastWork } = JSON.parse(new TextDecoder().decode(bytes)) as StallRecord
+    const at = new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')
+    const what = thread === 'main' ? 'its main thread' : 'a storage worker'
+    return {
+      text: `The previous process ended itself at ${at} UTC, because ${what} had been stuck for ${printDuration(timeoutMs)}.`,
+      details: lastWork === null ? [] : [`Last work: ${lastWork}`],
+    }
+  } catch {
+    // On a full disk, the file is empty
+    return { text: 'The previous process ended itself, because it was stuck.', details: [] }
+  }
+}
