@@ -595,33 +595,23 @@ function status(state: WorkerState): WorkerStatus {
 }
 
 type RewriteOperation =
-  | 'conversionHold'
-  | 'startConversion'
-  | 'conversionState'
-  | 'startExpiryCheck'
-  | 'startExpiry'
-  | 'dropExpiredBlock'
-  | 'expiryStatus'
+  'rewriteHold' | 'startRewrite' | 'startExpiryCheck' | 'rewriteState' | 'expiringBlocks' | 'dropExpiredBlock'
 
 /** The handlers by which the main thread has one block at a time made dense, or rid of its expired samples. */
-function rewriteRequests({ compaction }: WorkerState): Handlers<RewriteOperation> {
+function rewriteRequests({ compaction: { rewrites } }: WorkerState): Handlers<RewriteOperation> {
   const done = { body: null }
   return {
-    conversionHold: ({ ulid }) => ({ body: compaction.conversion.holdOf(ulid) }),
-    startConversion: ({ ulid }) => {
-      compaction.conversion.start(ulid)
+    rewriteHold: (rewrite) => ({ body: rewrites.holdOf(rewrite) }),
+    startRewrite: (rewrite) => {
+      rewrites.start(rewrite)
       return done
     },
-    conversionState: () => ({ body: compaction.conversion.state }),
     startExpiryCheck: () => {
-      compaction.expiry.startCheck()
+      rewrites.startCheck()
       return done
     },
-    startExpiry: ({ ulid }) => {
-      compaction.expiry.startRewrite(ulid)
-      return done
-    },
-    dropExpiredBlock: ({ ulid }) => ({ body: compaction.expiry.drop(ulid) }),
-    expiryStatus: () => ({ body: compaction.expiry.status() }),
+    rewriteState: () => ({ body: rewrites.state }),
+    expiringBlocks: () => ({ body: rewrites.expiring() }),
+    dropExpiredBlock: ({ ulid }) => ({ body: rewrites.dropExpired(ulid) }),
   }
 }

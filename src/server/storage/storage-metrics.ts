@@ -5,7 +5,7 @@ import type { MetricFamily, MetricKind, MetricSample } from '../../core/base/met
 import type { WorkerStatus } from '../../storage/shards/shared/worker-protocol.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import { counted } from '../../storage/shards/shared/counts.ts'
-import { holdReasons } from '../../storage/shards/shared/conversion.ts'
+import { holdReasons } from '../../storage/shards/shared/rewrites.ts'
 import type { ConversionStatus } from '../../storage/retention/dense-conversion.ts'
 import type { Storage } from './storage.ts'
 import { queryMemoryMetrics } from '../../storage/shards/main/memory-queue.ts'

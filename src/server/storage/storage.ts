@@ -44,6 +44,7 @@ import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from '../../storage/data-directory/older-deletions.ts'
 import { StoredSeries } from '../../storage/retention/usage/stored-series.ts'
 import { Maintenance, type Shipping } from '../../storage/retention/maintenance.ts'
+import { RewriteDriver } from '../../storage/retention/rewrite-driver.ts'
 import { RuleRetention, withRuleTimes } from '../../storage/retention/rules/rule-retention.ts'
 import { layoutVersion, refuseNewerFormats } from '../../storage/data-directory/newer-formats.ts'
 import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
@@ -252,7 +253,8 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const openedMs = clock.monotonicMs() - startedMs
 
     const storedSeries = new StoredSeries({ workers, clock, hive })
-    const common = { options, disk, clock, logger: deps.logger, workers, hive }
+    const driver = new RewriteDriver({ clock, logger: deps.logger, workers })
+    const common = { options, disk, clock, logger: deps.logger, workers, hive, driver }
     const conversion = new DenseConversion({ ...common, layout: running })
     // An older release must not join a hive that was founded on dense blocks
     if (running.isDense) void conversion.lockOutOlderReleases()
@@ -325,8 +327,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       }),
       async close() {
         stopScaling()
-        conversion.stop()
-        rules.stop()
+        driver.stop()
         await openAppender.drain()
         hive?.stop()
         await workers.stop()

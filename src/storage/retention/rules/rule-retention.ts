@@ -1,15 +1,16 @@
 // Applies retention rules (--storage.retention.file) on one node: decides whether they may act, and gives the storage
 // workers their cutoffs. docs/internals/retention-rules.md has the whole mechanism.
 //
-//   all members have the rules ─▶ their delay has passed ─▶ the clock is trusted ─▶ cutoffs ─▶ block-rewrites.ts
+//   all members have the rules ─▶ their delay has passed ─▶ the clock is trusted ─▶ cutoffs ─▶ block-expiry.ts
 import type { RetentionHold, RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import { noRetentionRules, type RetentionRule, type RetentionRules } from '../../../core/model/retention-rules.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import type { StorageWorkers } from '../../shards/main/workers.ts'
 import type { BlockOptions } from '../../shards/shared/worker-protocol.ts'
 import { cutoffStepMs } from '../../tsdb/compact/plan.ts'
-import { BlockRewrites, type BlockRewritesDependencies } from './block-rewrites.ts'
+import { BlockExpiry, type BlockExpiryDependencies } from './block-expiry.ts'
 import { RuleDelay } from './delay.ts'
 
 /** What the members of a hive know of each other's rules. */
@@ -38,9 +39,10 @@ export type RetentionRound = Readonly<{
   uncopied: ReadonlySet<string>
 }>
 
-export type RuleRetentionDependencies = Omit<BlockRewritesDependencies, 'workers' | 'mayContinue'> &
+export type RuleRetentionDependencies = Omit<BlockExpiryDependencies, 'workers' | 'disagreement'> &
   Readonly<{
     options: Readonly<{ chunkRangeMs: number }>
+    clock: Clock
     workers: Pick<StorageWorkers, 'requestAll' | 'setBlockOptions'>
     hive: Readonly<{ id: string; retentionRules: RuleAgreement }> | undefined
   }>
@@ -50,7 +52,7 @@ const clockHold = 'the clock has jumped ahead, or differs from the clocks of the
 export class RuleRetention {
   readonly #deps: RuleRetentionDependencies
   readonly #delay: RuleDelay
-  readonly #rewrites: BlockRewrites
+  readonly #expiry: BlockExpiry
   #settings: RuleSettings
   /** Null until the general retention has run. */
   #round: RetentionRound | null = null
@@ -64,7 +66,7 @@ export class RuleRetention {
     this.#deps = deps
     this.#settings = settings
     this.#delay = new RuleDelay({ ...deps, dataDirectory: deps.options.dataDirectory, hive: deps.hive?.id ?? '' })
-    this.#rewrites = new BlockRewrites({ ...deps, mayContinue: () => this.#mayContinue() })
+    this.#expiry = new BlockExpiry({ ...deps, disagreement: () => this.#disagreement() })
     this.#adopt()
   }
 
@@ -76,7 +78,7 @@ export class RuleRetention {
     const dataOf = (rules: readonly RetentionRule[]) => rules.map(({ match, timeMs }) => ({ match, timeMs }))
     const { rules, delayMs, file } = retentionRules
     const { isWaiting, sets } = this.#delay
-    const { holds, ...progress } = this.#rewrites.status()
+    const { holds, ...progress } = this.#expiry.status()
     return {
       file,
       inForce: dataOf(isWaiting ? sets[0]! : rules),
@@ -106,12 +108,7 @@ export class RuleRetention {
     this.#advance()
     const cutoffs = this.#currentCutoffs()
     if (JSON.stringify(cutoffs) !== JSON.stringify(this.#cutoffs)) await this.#send(cutoffs)
-    if (cutoffs !== null) this.#rewrites.start(round.uncopied)
-  }
-
-  /** A running rewrite is cancelled when its worker closes. */
-  stop(): void {
-    this.#rewrites.stop()
+    if (cutoffs !== null) this.#expiry.start(round.uncopied)
   }
 
   get #rules(): RetentionRules {
@@ -171,15 +168,14 @@ export class RuleRetention {
 
   #send(cutoffs: Cutoffs | null): Promise<void> {
     this.#cutoffs = cutoffs
-    if (cutoffs === null) this.#rewrites.forget()
+    if (cutoffs === null) this.#expiry.forget()
     return this.#deps.workers.setBlockOptions({ ...withRuleTimes(this.#settings), cutoffs })
   }
 
-  /** Asked before each block, because a round may take hours, and another member may have got other rules. */
-  async #mayContinue(): Promise<boolean> {
+  async #disagreement(): Promise<string | null> {
     const agreement = this.#deps.hive?.retentionRules
     await agreement?.refresh()
-    return this.#cutoffs !== null && (agreement?.obstacle() ?? null) === null
+    return agreement?.obstacle() ?? null
   }
 }
 

@@ -26,9 +26,9 @@ import type {
   ResponsePiece,
   StageResponse,
 } from './query-protocol.ts'
-import type { ConversionHold, ConversionState } from './conversion.ts'
+import type { Rewrite, RewriteHold, RewriteState } from './rewrites.ts'
 import type { DecisionRange } from './decisions.ts'
-import type { ExpiryStatus } from './expiry.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { InheritedState } from './inherited-state.ts'
 import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
@@ -278,19 +278,18 @@ export const operations = {
    * to know.
    */
   maintain: operation<null, MaintainResponse>('maintain'),
-  /** Why a block cannot become a dense one now; null if it can, or if the worker does not manage it. */
-  conversionHold: operation<Readonly<{ ulid: string }>, ConversionHold | null>('conversionHold'),
-  /** Begins to convert a block to a dense one, if the worker manages it. */
-  startConversion: operation<Readonly<{ ulid: string }>, null>('startConversion'),
-  /** What has become of the last `startConversion`. */
-  conversionState: operation<null, ConversionState>('conversionState'),
+  /** Why a block cannot be rewritten now; null if it can, or if the worker does not manage it. */
+  rewriteHold: operation<Rewrite, RewriteHold | null>('rewriteHold'),
+  /** Begins to rewrite a block, if the worker manages it. */
+  startRewrite: operation<Rewrite, null>('startRewrite'),
   /** Begins to look for samples before the cutoffs of retention rules. */
   startExpiryCheck: operation<null, null>('startExpiryCheck'),
-  /** Begins to rewrite a block without such samples, if the worker manages it. */
-  startExpiry: operation<Readonly<{ ulid: string }>, null>('startExpiry'),
+  /** What has become of the last `startRewrite` or `startExpiryCheck`. */
+  rewriteState: operation<null, RewriteState>('rewriteState'),
+  /** The worker's blocks that may have such samples. */
+  expiringBlocks: operation<null, readonly BlockMeta[]>('expiringBlocks'),
   /** Deletes a block if it has only such samples, and responds whether it has done so. */
   dropExpiredBlock: operation<Readonly<{ ulid: string }>, boolean>('dropExpiredBlock'),
-  expiryStatus: operation<null, ExpiryStatus>('expiryStatus'),
   /** The disk space of each of the worker's shards. */
   replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
   /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */

@@ -13,9 +13,8 @@ import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
 import { blockGroups, blockRanges, planCompaction } from '../../tsdb/compact/plan.ts'
 import { writeWholeBlocks, type WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
-import { BlockConversion } from './block-conversion.ts'
 import type { BlockDeletions } from './block-deletions.ts'
-import { BlockExpiry } from './block-expiry.ts'
+import { BlockRewrites } from './block-rewrites.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { isForeign, overlap } from './block-owners.ts'
 import { hashFilterOf, passes } from './foreign-blocks.ts'
@@ -51,8 +50,7 @@ export type BlockCompactionDependencies = Readonly<{
 export class BlockCompaction {
   readonly #deps: BlockCompactionDependencies
   readonly #room: MergeRoom
-  readonly conversion: BlockConversion
-  readonly expiry: BlockExpiry
+  readonly rewrites: BlockRewrites
   options: BlockOptions
   /**
    * Shards whose split a crash would undo. Their blocks must keep the child's series, so that the split can be
@@ -66,8 +64,7 @@ export class BlockCompaction {
     this.#deps = deps
     this.#room = new MergeRoom({ ...deps, directory: deps.setup.dataDirectory })
     const awaitsImport = (block: BlockReader): boolean => this.#awaitsImport(block)
-    this.conversion = new BlockConversion({ ...deps, awaitsImport })
-    this.expiry = new BlockExpiry({ ...deps, awaitsImport, room: this.#room })
+    this.rewrites = new BlockRewrites({ ...deps, awaitsImport, room: this.#room })
     this.options = deps.setup.blocks
   }
 

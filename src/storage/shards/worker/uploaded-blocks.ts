@@ -14,13 +14,18 @@ import type { BlockMeta } from '../../tsdb/block/meta.ts'
 export function waitingForUpload(disk: Disk, path: string, logger: Logger): (meta: BlockMeta) => boolean {
   if (path === '') return () => false
   try {
-    const { uploaded } = JSON.parse(utf8Text(disk.read(path))) as Readonly<{ uploaded?: readonly string[] | null }>
-    const known = new Set(uploaded ?? [])
-    // blocks that were compacted before count as uploaded
-    return ({ ulid, compaction }) => compaction.level === 1 && !known.has(ulid)
+    return readUploadTest(disk, path)
   } catch (thrown) {
     if (isShortage(thrown)) throw thrown
     logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the file of uploaded blocks')
     return () => false
   }
+}
+
+/** Like `waitingForUpload`, but throws if the file cannot be read. */
+export function readUploadTest(disk: Disk, path: string): (meta: BlockMeta) => boolean {
+  const { uploaded } = JSON.parse(utf8Text(disk.read(path))) as Readonly<{ uploaded?: readonly string[] | null }>
+  const known = new Set(uploaded ?? [])
+  // blocks that were compacted before count as uploaded
+  return ({ ulid, compaction }) => compaction.level === 1 && !known.has(ulid)
 }

@@ -1,0 +1,148 @@
+// Chooses the blocks from which retention rules remove samples, oldest first, and keeps the progress for metrics and
+// pages. ../rewrite-driver.ts has them rewritten.
+import type { RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { removeBlocks } from '../../bucket/blocks/remove.ts'
+import type { StorageWorkers } from '../../shards/main/workers.ts'
+import { operations } from '../../shards/shared/operations.ts'
+import type { RewriteHold, RewriteOutcome } from '../../shards/shared/rewrites.ts'
+import { readUploadTest } from '../../shards/worker/uploaded-blocks.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
+import { recordEmptied } from '../expiry-record.ts'
+import { countHolds, type RewriteDriver, type RewritePlan } from '../rewrite-driver.ts'
+
+export type BlockExpiryDependencies = Readonly<{
+  options: Readonly<{
+    dataDirectory: string
+    blocks: Readonly<{ uploadsFile?: string }>
+    sidecarSign?: string | undefined
+  }>
+  disk: Disk
+  logger: Logger
+  workers: Pick<StorageWorkers, 'requestAll'>
+  driver: RewriteDriver
+  /** Why the members of the hive no longer agree on the rules; null if they do. */
+  disagreement: () => Promise<string | null>
+}>
+
+const notUploaded: RewriteHold = { reason: 'sidecar', why: 'a Thanos sidecar has yet to upload the block' }
+
+export class BlockExpiry implements RewritePlan {
+  readonly kind = 'expiry'
+  readonly #deps: BlockExpiryDependencies
+  readonly #removed = { series: 0, bytes: 0 }
+  #pending = new Set<string>()
+  #uncopied: ReadonlySet<string> = new Set()
+  #awaitsUpload: (meta: BlockMeta) => boolean = () => false
+
+  constructor(deps: BlockExpiryDependencies) {
+    this.#deps = deps
+  }
+
+  status(): Pick<RetentionRulesStatus, 'holds' | 'pendingBlocks' | 'removed'> {
+    // The metric of retention rules was released with fewer reasons than that of dense blocks
+    const holds = this.#deps.driver.holdsOf(this).map(({ reason, why }) => {
+      return { reason: reason === 'links' ? 'space' : reason === 'import' ? 'busy' : reason, why } as const
+    })
+    return { holds: countHolds(holds), pendingBlocks: this.#pending.size, removed: { ...this.#removed } }
+  }
+
+  /** @param uncopied the blocks from which copies for another program have yet to be written. */
+  start(uncopied: ReadonlySet<string>): void {
+    this.#uncopied = uncopied
+    this.#deps.driver.start(this)
+  }
+
+  /** To be called when the rules no longer act. */
+  forget(): void {
+    this.#pending.clear()
+  }
+
+  async round(): Promise<BlockMeta[]> {
+    const { workers, driver } = this.#deps
+    await driver.untilIdle()
+    await workers.requestAll(operations.startExpiryCheck, null)
+    await driver.untilIdle()
+    const blocks = (await workers.requestAll(operations.expiringBlocks, null)).flat()
+    this.#pending = new Set(blocks.map(({ ulid }) => ulid))
+    this.#awaitsUpload = this.#uploadTest()
+    return blocks.sort((a, b) => a.maxTime - b.maxTime)
+  }
+
+  isPending(ulid: string): boolean {
+    return this.#pending.has(ulid)
+  }
+
+  holdOf(meta: BlockMeta): RewriteHold | null {
+    return this.#awaitsUpload(meta) ? notUploaded : null
+  }
+
+  /** A round may take hours, in which another member may get other rules. */
+  async permit(): Promise<RewriteHold | null> {
+    const why = await this.#deps.disagreement()
+    if (why !== null) return { reason: 'members', why }
+    this.#forgetBucket()
+    return null
+  }
+
+  async ended(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> {
+    if (outcome.kind === 'held' || (outcome.kind === 'expired' && !(await this.#drop(meta)))) return
+    this.#pending.delete(meta.ulid)
+    if (outcome.kind === 'idle') return
+    this.#removed.series += outcome.freed.series
+    this.#removed.bytes += Math.max(0, outcome.freed.bytes)
+  }
+
+  /** Returns whether the block is gone. */
+  async #drop(meta: BlockMeta): Promise<boolean> {
+    const { workers, logger, disk, options } = this.#deps
+    const { ulid } = meta
+    const drop = async (): Promise<void> => {
+      const dropped = await workers.requestAll(operations.dropExpiredBlock, { ulid })
+      if (!dropped.includes(true)) throw new PromhiveError('UNAVAILABLE', `cannot remove block ${ulid} now`)
+    }
+
+    try {
+      await removeBlocks({ logger, drop }, [{ ulid, reason: 'local', limit: 'rules', copies: null }])
+      recordEmptied(disk, options.dataDirectory, meta, logger)
+      return true
+    } catch (thrown) {
+      // Usually it has been merged meanwhile. Otherwise the next round finds its hold
+      logger.debug({ block: ulid, err: messageOf(thrown) }, 'A block with only expired samples stays for now')
+      return false
+    }
+  }
+
+  /** A sidecar would never upload a rewritten block. */
+  #uploadTest(): (meta: BlockMeta) => boolean {
+    const { disk, options, logger } = this.#deps
+    const named = options.blocks.uploadsFile ?? ''
+    const path = named === '' ? `${options.dataDirectory}/thanos.shipper.json` : named
+    // The other signs of a sidecar may be a coincidence. One that has ever run has written its file
+    if (named === '' && (options.sidecarSign === undefined || !disk.exists(path)))
+      return ({ ulid }) => this.#uncopied.has(ulid)
+
+    try {
+      return readUploadTest(disk, path)
+    } catch (thrown) {
+      // Unlike merges, the rules wait until the file can be read
+      logger.debug({ path, err: messageOf(thrown) }, 'Cannot read the file of uploaded blocks')
+      return ({ compaction }) => compaction.level === 1
+    }
+  }
+
+  /**
+   * If this storage once had a bucket, it has records of which blocks equal that. With the bucket back, queries would
+   * trust them, and skip it for series that only it still has.
+   */
+  #forgetBucket(): void {
+    const { disk, options } = this.#deps
+    const directory = `${options.dataDirectory}/promhive/history`
+    const paths = ['coverage.json', 'uploaded.json'].map((name) => `${directory}/${name}`)
+    if (!paths.some((path) => disk.exists(path))) return
+    for (const path of paths) disk.remove(path)
+    disk.syncDirectory(directory)
+  }
+}

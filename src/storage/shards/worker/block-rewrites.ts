@@ -1,0 +1,283 @@
+// Replaces a block of a storage worker by a dense one, or by one without the samples that retention rules no longer
+// keep. The job waits in the same queue as merges, so the two never run at once. The main thread chooses the block
+// (src/storage/retention/rewrite-driver.ts).
+import { messageOf } from '../../../core/base/errors.ts'
+import { isShortage } from '../../../core/base/file-errors.ts'
+import type { Logger } from '../../../core/base/logger.ts'
+import type { ThreadMemory } from '../../../core/base/query-memory/account.ts'
+import { stepsWhile, type Steps } from '../../../core/base/steps.ts'
+import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
+import { checkRoom, lacksRoom, withinRoom } from '../../../core/ports/disk-reserve.ts'
+import type { Disk } from '../../../core/ports/disk.ts'
+import { hasOtherLinks } from '../../tsdb/block/directory.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { ulidFrom } from '../../tsdb/block/ulid.ts'
+import { convertBlock } from '../../tsdb/compact/convert.ts'
+import { findExpired, nothingExpired, writeUnexpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
+import type { Rewrite, RewriteHold, RewriteOutcome, RewriteState } from '../shared/rewrites.ts'
+import type { WorkerSetup } from '../shared/worker-protocol.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import type { WorkerBlocks } from './blocks.ts'
+import type { WorkerJobs } from './jobs.ts'
+import type { MergeRoom } from './merge-room.ts'
+import type { BlockDamage } from './repair/block-damage.ts'
+import type { Manifests } from './repair/manifests.ts'
+
+export type BlockRewritesDependencies = Readonly<{
+  disk: Disk
+  jobs: WorkerJobs
+  memory: ThreadMemory
+  setup: WorkerSetup
+  log: Logger
+  metrics: BlockMetrics
+  blocks: WorkerBlocks
+  deletions: BlockDeletions
+  damage: BlockDamage
+  manifests: Manifests
+  room: MergeRoom
+  isReplaying: () => boolean
+  awaitsImport: (block: BlockReader) => boolean
+}>
+
+/** The share of the disk that must stay free after retention rules have rewritten a block without freeing its space. */
+const freeShareBesideLinks = 0.2
+
+const idle = { kind: 'idle' } as const
+const held = (hold: RewriteHold): RewriteOutcome => ({ kind: 'held', hold })
+
+const holds = {
+  damaged: { reason: 'damage', why: 'a damaged block must be repaired first' },
+  foreign: { reason: 'import', why: 'the hive has yet to import the block' },
+  wide: { reason: 'busy', why: 'the block has yet to be divided after a split of its shard' },
+  deleting: { reason: 'busy', why: 'the log is being replayed, or a deletion is not stored yet' },
+  changed: { reason: 'busy', why: 'the block changed while it was rewritten' },
+  unrecorded: { reason: 'space', why: 'the manifest of the shard cannot be written' },
+  linked: {
+    reason: 'links',
+    why:
+      'the block shares its files with a snapshot or with the directory of a Prometheus, so a rewrite would cost ' +
+      'space: remove the snapshot, or run `promhive migrate --finish`',
+  },
+} as const satisfies Record<string, RewriteHold>
+
+export class BlockRewrites {
+  readonly #deps: BlockRewritesDependencies
+  /** Of the last `start` or `startCheck`. */
+  state: RewriteState = idle
+
+  constructor(deps: BlockRewritesDependencies) {
+    this.#deps = deps
+  }
+
+  /** Null if the rewrite can begin, or if this worker does not manage the block. */
+  holdOf({ kind, ulid }: Rewrite): RewriteHold | null {
+    const { disk, setup, blocks, deletions, isReplaying, awaitsImport } = this.#deps
+    const block = blocks.get(ulid)
+    if (block === undefined) return null
+    if (block.isDamaged) return holds.damaged
+    if (awaitsImport(block)) return holds.foreign
+    if (blocks.ownerOfWide(block) !== null) return holds.wide
+    if (isReplaying() || !deletions.areWritten) return holds.deleting
+    // The space that an expiry needs is known only after the check of the block
+    if (kind === 'expiry') return null
+
+    try {
+      if (hasOtherLinks(disk, block.path)) return holds.linked
+      // A block of histograms does not shrink at all
+      checkRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: block.sizeBytes })
+      return null
+    } catch (thrown) {
+      return this.#holdAfter(thrown)
+    }
+  }
+
+  start(rewrite: Rewrite): void {
+    if (this.#deps.blocks.get(rewrite.ulid) === undefined) this.state = idle
+    else this.#run(this.#rewrite(rewrite))
+  }
+
+  /** Begins to look for expired samples in the blocks that are new, or that a cutoff has reached since their check. */
+  startCheck(): void {
+    this.#run(this.#checkAll())
+  }
+
+  /** The blocks that this worker manages and that have expired samples, or could not be checked. */
+  expiring(): BlockMeta[] {
+    const { blocks } = this.#deps
+    return blocks.inOrder().flatMap((block) => (blocks.expired.partOf(block)?.series === 0 ? [] : [block.meta]))
+  }
+
+  /**
+   * Deletes a block that has only expired samples. Unlike the general retention, this says nothing of other blocks of
+   * its time. Returns false if this worker does not manage it, or if it must stay.
+   */
+  dropExpired(ulid: string): boolean {
+    const { blocks } = this.#deps
+    const block = blocks.get(ulid)
+    if (block === undefined || blocks.expired.partOf(block)?.isAll !== true) return false
+    if (this.holdOf({ kind: 'expiry', ulid }) !== null || !this.#saveCutoffs(block, blocks.expired.cutoffs!))
+      return false
+    blocks.remove(block)
+    return true
+  }
+
+  #run(steps: Steps<RewriteOutcome>): void {
+    const { jobs, memory } = this.#deps
+    this.state = { kind: 'running' }
+    jobs.start('rewrite', memory.limitingBuffers(this.#recordingOutcome(steps)), { urgent: false })
+  }
+
+  *#recordingOutcome(steps: Steps<RewriteOutcome>): Steps {
+    try {
+      this.state = yield* steps
+    } catch (thrown) {
+      this.state = held(this.#holdAfter(thrown))
+    }
+  }
+
+  *#rewrite(rewrite: Rewrite): Steps<RewriteOutcome> {
+    // Other jobs may have run since `start`
+    const block = this.#deps.blocks.get(rewrite.ulid)
+    if (block === undefined) return idle
+    const hold = this.holdOf(rewrite)
+    if (hold !== null) return held(hold)
+
+    if (rewrite.kind === 'dense') return yield* this.#convert(block)
+    return (yield* this.#whileCutoffsStay((cutoffs) => this.#expire(block, cutoffs))) ?? idle
+  }
+
+  *#convert(block: BlockReader): Steps<RewriteOutcome> {
+    const { disk, setup, blocks } = this.#deps
+    const converting = convertBlock(disk, setup.dataDirectory, block, setup.blockSegmentBytesMax)
+    const steps = withinRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: block.sizeBytes }, converting)
+    const made = yield* blocks.whileUnchanged([block], steps)
+    if (made === null) return held(holds.changed)
+
+    const dense = made.value && blocks.addWritten(made.value.ulid)
+    return this.#replace(block, dense, 0, 'A block is converted to a dense one')
+  }
+
+  *#expire(block: BlockReader, cutoffs: Cutoffs): Steps<RewriteOutcome> {
+    const { disk, setup, blocks, room } = this.#deps
+    const part = yield* this.#check(block, cutoffs)
+    if (part === null || part.series === 0) return idle
+    if (!this.#saveCutoffs(block, cutoffs)) return held(holds.unrecorded)
+    const expired = { kind: 'expired', freed: { series: part.series, bytes: block.sizeBytes } } as const
+    if (part.isAll) return expired
+    if (this.#wouldCrowdDisk(block, part)) return held(holds.linked)
+
+    const options = { cutoffs, segmentBytesMax: setup.blockSegmentBytesMax }
+    const writing = writeUnexpired(disk, setup.dataDirectory, block, options)
+    const made = yield* blocks.whileUnchanged([block], room.run([block], 1 - part.share, writing))
+    if (made === null) return held(holds.changed)
+    if (made.value === null) {
+      // The other samples are deleted
+      blocks.expired.note(block, { ...part, isAll: true })
+      return expired
+    }
+
+    const rest = blocks.addWritten(made.value.ulid)
+    blocks.expired.note(rest, nothingExpired)
+    const outcome = this.#replace(block, rest, part.series, 'Retention rules have removed samples from a block')
+    this.#disown(rest, block)
+    return outcome
+  }
+
+  /** @param series the number of series that have lost samples. */
+  #replace(original: BlockReader, successor: BlockReader | null, series: number, message: string): RewriteOutcome {
+    const { blocks, log } = this.#deps
+    const originalBytes = original.sizeBytes
+    const bytes = successor?.sizeBytes ?? 0
+    blocks.remove(original)
+    log.info(
+      {
+        original: original.meta.ulid,
+        original_bytes: originalBytes,
+        block: successor?.meta.ulid ?? null,
+        bytes,
+        ...(series > 0 && { series }),
+      },
+      message,
+    )
+    const block = successor && { meta: successor.meta, sizeBytes: blocks.sizeOf(successor) }
+    return { kind: 'replaced', block, freed: { series, bytes: originalBytes - bytes } }
+  }
+
+  /** Cancels the steps, and returns null, when the cutoffs change: a new rule may keep what they would remove. */
+  *#whileCutoffsStay<T>(stepsOf: (cutoffs: Cutoffs) => Steps<T>): Steps<T | null> {
+    const { expired } = this.#deps.blocks
+    const { cutoffs } = expired
+    if (cutoffs === null) return null
+    return (yield* stepsWhile(stepsOf(cutoffs), () => expired.cutoffs === cutoffs))?.value ?? null
+  }
+
+  /** Includes the foreign blocks that another worker manages, because queries filter a block until it is checked. */
+  *#checkAll(): Steps<RewriteOutcome> {
+    const { blocks, log } = this.#deps
+    for (const block of blocks.all()) {
+      if (!blocks.isOpen(block) || block.isDamaged || blocks.expired.partOf(block) !== null) continue
+      try {
+        yield* this.#whileCutoffsStay((cutoffs) => this.#check(block, cutoffs))
+      } catch (thrown) {
+        // The rewrite of the block repeats the check, and reports the failure
+        log.debug({ block: block.meta.ulid, err: messageOf(thrown) }, 'Cannot check a block for expired samples')
+      }
+      yield
+    }
+    return idle
+  }
+
+  /** Returns null if the block is closed meanwhile. */
+  *#check(block: BlockReader, cutoffs: Cutoffs): Steps<ExpiredPart | null> {
+    const { blocks } = this.#deps
+    if (blocks.expired.partOf(block) === null) {
+      const found = yield* stepsWhile(findExpired(block, cutoffs), () => blocks.isOpen(block))
+      if (found === null) return null
+      blocks.expired.note(block, found.value)
+    }
+    return blocks.expired.partOf(block)
+  }
+
+  /**
+   * A block that another one names as its parent is deleted when it is found. But an operator who regrets a rule may
+   * copy the original back from a snapshot. So the parent gets a name that no block has. An empty list would not do,
+   * because only a block with a parent keeps its key.
+   */
+  #disown(rest: BlockReader, original: BlockReader): void {
+    const { disk, setup, log } = this.#deps
+    const { meta } = rest
+    try {
+      if (disk.exists(original.path)) return
+      disk.syncDirectory(setup.dataDirectory)
+      const parents = meta.compaction.parents.map((one) => ({ ...one, ulid: ulidFrom(0, `removed ${one.ulid}`) }))
+      rest.rewriteMeta({ ...meta, compaction: { ...meta.compaction, parents } })
+    } catch (thrown) {
+      log.warn({ block: meta.ulid, err: messageOf(thrown) }, 'cannot record that the original of a block is gone')
+    }
+  }
+
+  /** Removing a block frees nothing while its files have other links, so its rewrite only takes space. */
+  #wouldCrowdDisk({ path, sizeBytes }: BlockReader, { share }: ExpiredPart): boolean {
+    const { disk, setup } = this.#deps
+    const space = disk.space(setup.dataDirectory)
+    if (space === null || !hasOtherLinks(disk, path)) return false
+    return space.freeBytes - (1 - share) * sizeBytes < freeShareBesideLinks * space.totalBytes
+  }
+
+  /** A replica must have recorded its cutoffs before it lacks samples, or a comparison would report a loss. */
+  #saveCutoffs({ meta }: BlockReader, cutoffs: Cutoffs): boolean {
+    return meta.shard === null || this.#deps.manifests.saveCutoffs(meta.shard.shard, cutoffs)
+  }
+
+  #holdAfter(thrown: unknown): RewriteHold {
+    if (lacksRoom(thrown)) return { reason: 'space', why: thrown.message }
+    if (this.#deps.damage.note(thrown)) return holds.damaged
+    if (isShortage(thrown)) return { reason: 'busy', why: messageOf(thrown) }
+
+    // The usual alert about failing compactions reports this too
+    this.#deps.metrics.compactionFailures++
+    return { reason: 'failure', why: messageOf(thrown) }
+  }
+}
