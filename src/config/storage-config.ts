@@ -90,6 +90,15 @@ export type StorageOptions = Readonly<{
 /** Retention from flags, for files without a `retention` section. */
 export type RetentionDefault = Readonly<{ timeMs: number; sizeBytes: number }>
 
+const retentionTimeDefaultMs = 15 * 86_400_000
+
+export function retentionOfFlags(
+  flags: Readonly<Record<'storage.tsdb.retention.time' | 'storage.tsdb.retention.size', number>>,
+): RetentionDefault {
+  const { 'storage.tsdb.retention.time': timeMs, 'storage.tsdb.retention.size': sizeBytes } = flags
+  return { timeMs: timeMs === 0 && sizeBytes === 0 ? retentionTimeDefaultMs : timeMs, sizeBytes }
+}
+
 /** Adds missing parts of the section, as Prometheus does. */
 export function finishStorage(
   written: StorageValue,

@@ -26,6 +26,7 @@ import { isFree } from '../../core/ports/node/net/free-port.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { blackbox, createServiceUser, unitFiles } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
+import { broughtSampleWarnings } from './brought-samples.ts'
 import { joinedEnvironment } from './joined-environment.ts'
 import type { MachineFiles } from './machine-files.ts'
 import { contentOf, fetchFiles, remainingProblems, type MemberFiles } from './member-files.ts'
@@ -53,7 +54,7 @@ export async function join(member: string, options: JoinFlags, deps: CommandDepe
   // Only a service that was set up as a node of a hive uses this secret file
   if (flags['cluster.secret-file'] !== serviceSecretFile)
     throw refusal(
-      `this machine has a service of its own, so stop that and move ${serviceDirectory} away; its samples then join the hive`,
+      `this machine has a service of its own, so stop that and move ${serviceDirectory} away; its samples then join the hive, and get its retention`,
     )
 
   const client = new MemberClient(service.readSecret())
@@ -179,6 +180,7 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
     io.printError(`Warning: ${problem}.`)
   }
   for (const warning of plan.warnings) io.printError(`Warning: ${warning}.`)
+  for (const warning of broughtSampleWarnings(flagsOf(words), fetched, service)) io.printError(`Warning: ${warning}`)
   return { fetched, outside: plan.writes, words, environment }
 }
 

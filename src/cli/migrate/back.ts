@@ -30,6 +30,7 @@ import {
   type Plan,
 } from './plan.ts'
 import { restorePrivateFiles } from './private-files.ts'
+import { shortRetentionWarnings } from './short-retention.ts'
 import { checkSpaceForReturn, retentionBytesOf } from './space.ts'
 import type { Step } from './steps.ts'
 import { startOld, stopOld, stopPromhive } from './switching.ts'
@@ -61,6 +62,7 @@ export async function checkWayBack(context: Context, plan: Plan): Promise<void> 
       `WARNING: the old services will not have the rules and routes that were saved in the browser or by the API (${samples}/saved).`,
     )
   try {
+    for (const warning of shortRetentionWarnings(context.disk, samples, argumentsAtMove(plan))) context.print(warning)
     const retentionBytes = retentionBytesOf(argumentsAtMove(plan))
     for (const line of await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory, retentionBytes))
       context.print(line)

@@ -19,7 +19,7 @@ import { readClusterStatus } from './cluster/cluster-status.ts'
 import { aliveWarning, drainWarnings, needsAssignment } from './cluster/drain-warnings.ts'
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
-import { giveToOwner, restoreBackup, targetOwnersNotice } from './restore-backup.ts'
+import { giveToOwner, restoreBackup, retentionNotice, targetOwnersNotice } from './restore-backup.ts'
 import { isInteractive, progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
 import { addServiceVerbs } from '../join/commands.ts'
@@ -148,6 +148,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       })
       giveToOwner(directory)
       io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
+      for (const line of retentionNotice(toolPorts.disk, directory, toolPorts.clock.nowMs())) io.print(line)
       if (hasDenseBlocks(toolPorts.disk, directory)) io.print(denseNotice(directory))
       const ownersNotice = targetOwnersNotice(toolPorts.disk, directory)
       if (ownersNotice !== null) io.print(ownersNotice)

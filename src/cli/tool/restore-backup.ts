@@ -7,15 +7,17 @@ import { readTargetOwners } from '../../../actors/membership/target-owners.ts'
 import { stateFolders, targetOwnersFile } from '../../../protocols/http/backup-responses.ts'
 import { endAcknowledgements, makeRepeatsDue } from '../../alerting/alertmanager/restored-state.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { largest } from '../../core/base/extremes.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import { filesBelow } from '../../core/ports/files-below.ts'
 import { isUsedByServer } from '../../storage/data-directory/dense-mark.ts'
 import { recordRestoredBlocks } from '../../storage/data-directory/restored-blocks.ts'
+import { readableMetas } from '../../storage/offline/export/block-sources.ts'
 import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { readMeta } from '../../storage/tsdb/block/meta.ts'
 import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
 
+const dayMs = 86_400_000
 const pieceBytes = 4 << 20
 /**
  * Beyond this age, the alerting state of a backup is outdated. It is the default of --rules.alert.for-outage-tolerance.
@@ -68,6 +70,16 @@ export function targetOwnersNotice(disk: Disk, directory: string): string | null
   if (owners.every((owner) => owner === file.nodes[0])) return null
   const names = owners.map(({ name }) => name).join(', ')
   return `In a new hive, targets on loopback keep their nodes (${names}), and are down until these have joined under the same names`
+}
+
+/** A backup does not say which server will start on it, so this can only name the age of its samples. */
+export function retentionNotice(disk: Disk, directory: string, nowMs: number): string[] {
+  const days = Math.floor((nowMs - smallest(readableMetas(disk, directory).map(({ minTime }) => minTime))) / dayMs)
+  if (days < 1) return []
+  return [
+    `The oldest samples are ${days} ${days === 1 ? 'day' : 'days'} old. A shorter retention removes them at the start. ` +
+      'Retention rules first wait for their delay, in which `promhive tool retention preview` lists what will go.',
+  ]
 }
 
 /**

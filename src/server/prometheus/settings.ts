@@ -1,4 +1,5 @@
 // Settings that follow from the command line, for several parts of the server.
+import { retentionOfFlags } from '../../config/storage-config.ts'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -46,8 +47,6 @@ export type Settings = Readonly<{
   memory: MemoryBudget
 }>
 
-const retentionTimeDefaultMs = 15 * 86_400_000
-
 /** The flags that `serve` supports. If another flag has a value other than its default, it is refused with its name. */
 export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'config.file', 'config.expand-env', 'config.fallback-path', 'config.reload-socket', 'process.stall-timeout',
@@ -92,7 +91,6 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
 export function settingsOf({ flags, given, features }: Given): Settings {
   const externalUrl = externalUrlOf(flags)
   const prefix = given.has('web.route-prefix') ? flags['web.route-prefix'] : parseHttpUrl(externalUrl)!.pathname
-  const noRetention = flags['storage.tsdb.retention.time'] === 0 && flags['storage.tsdb.retention.size'] === 0
   const routePrefix = `/${prefix.replace(/^\/+|\/+$/g, '')}`
   const isConfigured = given.has('config.file') || ifUsable(() => pathExists(flags['config.file'])) === true
   const dataDirectory = flags[flags.agent ? 'storage.agent.path' : 'storage.tsdb.path'].replace(/(?<=.)\/+$/, '')
@@ -114,10 +112,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
     dataDirectory,
     externalUrl,
     routePrefix,
-    retentionDefault: {
-      timeMs: noRetention ? retentionTimeDefaultMs : flags['storage.tsdb.retention.time'],
-      sizeBytes: flags['storage.tsdb.retention.size'],
-    },
+    retentionDefault: retentionOfFlags(flags),
     logLevel: flags['log.level'] as LogLevel,
     memory: budgetOf(flags),
   }

@@ -65,17 +65,21 @@ export function removalWarningsIn(disk: Disk, dataDirectory: string, addition: A
   return retention === null ? [] : removalWarnings(retention, addition)
 }
 
-export function removalWarnings(retention: StatedRetention, { oldestMs, nowMs }: Addition): string[] {
+export function removalWarnings(
+  retention: StatedRetention,
+  { oldestMs, nowMs }: Addition,
+  owner: 'server' | 'hive' = 'server',
+): string[] {
   const { timeMs, hasSizeLimit, rules, delayMs } = retention
   const warnings: string[] = []
   if (timeMs > 0 && oldestMs < nowMs - timeMs)
     warnings.push(
-      `The server's retention is ${printDuration(timeMs)}, so it removes the samples from before ` +
+      `The ${owner}'s retention is ${printDuration(timeMs)}, so it removes the samples from before ` +
         `${dayText(nowMs - timeMs)} without a delay. To keep them, raise the retention first.`,
     )
   if (hasSizeLimit)
     warnings.push(
-      'The server has a size limit. If these samples exceed it, it removes its oldest ones without a delay.',
+      `The ${owner} has a size limit. If these samples exceed it, it removes its oldest ones without a delay.`,
     )
 
   // The general retention removes the samples of a rule with the same time
@@ -90,7 +94,7 @@ export function removalWarnings(retention: StatedRetention, { oldestMs, nowMs }:
       return `${series} from before ${dayText(nowMs + delayMs - rule.timeMs)} (kept for ${printDuration(rule.timeMs)})`
     })
     warnings.push(
-      `The server's retention rules remove such samples ${when}: ${removals.join('; ')}. ` +
+      `The ${owner}'s retention rules remove such samples ${when}: ${removals.join('; ')}. ` +
         'To keep them, put a longer rule first.',
     )
   }

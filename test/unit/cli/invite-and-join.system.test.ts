@@ -9,6 +9,7 @@ import { enterPhase } from '../../../src/cli/migrate/plan.ts'
 import { writeWorkerCount } from '../../../src/storage/data-directory/worker-count.ts'
 import { hiveMachine, type HiveMachine } from '../../support/host/hive-machine.ts'
 import { killAfter } from '../../support/host/machine.ts'
+import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 const timeout = 60_000
 const data = '/mnt/data/promhive'
@@ -270,6 +271,21 @@ describe('join', { timeout }, () => {
       expect(second.read(path)).toBe('rules: [{ time: 3d }]')
     },
   )
+
+  it("says what the hive's retention will remove of this machine's samples", async () => {
+    const path = '/etc/promhive/retention.yml'
+    const files = {
+      [path]: 'rules: [{ match: up, time: 1y }, { time: 30d }]',
+      [mainFile]: 'storage: { tsdb: { retention: { time: 1y } } }',
+    }
+    const { first, second } = await twoMachines({ words: [`--storage.retention.file=${path}`], files })
+    const samples = [[second.host.clock.nowMs() - 400 * 86_400_000, 1]]
+    writeBlock(second.host.disk, `${second.root}/var/lib/promhive`, [{ labels: { __name__: 'orders' }, samples }])
+    await second.join(first)
+    expect(second.state.output).toMatch(
+      /retention is 1y.*\n.*2d after it has found them: all other series from .*30d[^]*passed all checks/,
+    )
+  })
 
   it('writes to an unusual directory only with consent', async () => {
     const configFile = '/opt/monitoring/main.yml'

@@ -5,6 +5,7 @@ import { silentLogger } from '../../../src/core/base/logger.ts'
 import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
 import { checkSpaceForMove } from '../../../src/cli/migrate/space.ts'
 import { readableMetas } from '../../../src/storage/offline/export/block-sources.ts'
+import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
 import { migrationReminder } from '../../../src/server/prometheus/migration-reminder.ts'
 import { smallWorld } from '../../../src/simulation/small-storage.ts'
 import { killWhen } from '../../support/host/machine.ts'
@@ -288,6 +289,20 @@ describe('--finish', () => {
     expect(noticesAt(19)).toBe('')
     expect(await migrate(finish)).toBe('There is nothing to remove.')
   })
+})
+
+it.each([
+  { flags: [], isWarned: true },
+  { flags: ['--storage.tsdb.retention.time=1y'], isWarned: false },
+])('--back warns of history that Prometheus will delete: $flags', async ({ flags, isWarned }) => {
+  const machine = await monitoredMachine({ flags })
+  await machine.migrate()
+  const samples = [[machine.written.times[0] - 200 * 86_400_000, 1]]
+  writeBlock(machine.host.disk, `${machine.root}/var/lib/promhive`, [{ labels: { __name__: 'old' }, samples }], {
+    ulid: ulidFrom(1, 'old'),
+  })
+  const warning = /WARNING: Promhive has 20\d days of samples, but Prometheus had a retention of 15d[^]*==> Stop/
+  expect(warning.test(await machine.migrate(back))).toBe(isWarned)
 })
 
 describe('after a conversion to dense blocks', () => {

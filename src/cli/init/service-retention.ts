@@ -1,0 +1,32 @@
+// The retention that a server gets from its flags and files, for commands that hand samples to another server.
+import { noRetentionRules } from '../../core/model/retention-rules.ts'
+import { ifUsable } from '../../core/base/file-errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
+import { Reader } from '../../core/schema/schema.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
+import { parseRetentionRules } from '../../config/retention/rules-file.ts'
+import type { ServeFlags } from '../../config/serve-flags.ts'
+import { finishStorage, retentionOfFlags, storageConfig, type StorageOptions } from '../../config/storage-config.ts'
+import { retentionOf, unlimitedRetention, type StatedRetention } from '../../storage/retention/stated-retention.ts'
+
+type ReadFile = (path: string) => Uint8Array
+
+/** Reads only the section `storage` of the configuration. If that is unusable, the flags count. */
+export function storageOptionsOf(flags: ServeFlags, readFile: ReadFile): StorageOptions {
+  const file = flags['config.file']
+  const tree = parseYaml(textOf(file, readFile), file)
+  const section = tree.root.kind === 'map' ? tree.root.pairs.find(({ key }) => key.text === 'storage') : undefined
+  const written = section && storageConfig.read(section.value, new Reader(tree, { file }), 'storage')
+  return finishStorage(written ?? storageConfig.defaults(), retentionOfFlags(flags)).options
+}
+
+export function serviceRetention(flags: ServeFlags, readFile: ReadFile): StatedRetention {
+  if (flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '') return unlimitedRetention
+  const path = flags['storage.retention.file']
+  const rules = path === '' ? null : parseRetentionRules(textOf(path, readFile), { path, generalMs: 0 }).rules
+  return retentionOf(storageOptionsOf(flags, readFile), rules ?? noRetentionRules)
+}
+
+function textOf(path: string, readFile: ReadFile): string {
+  return ifUsable(() => decodeText(readFile(path))) ?? ''
+}
