@@ -200,11 +200,18 @@ describe('unused metrics', () => {
     ])
   })
 
-  it('does not list what a retention rule keeps longer by its name', async () => {
-    const retention = { short: '3d', '{__name__=~"slo:.*"}': '2y', '{job="a"}': '1y', '': '30d' }
-    const one = await server(['short', 'slo:yearly', 'idle'], { retention })
+  it('does not list what a retention rule keeps longer, by its name or by its labels', async () => {
+    const retention = { short: '3d', '{__name__=~"slo:.*"}': '2y', '{job="billing"}': '1y', '': '30d' }
+    const one = await server(['short', 'slo:yearly', 'billing/invoices', 'idle'], { retention })
     await one.observe(7)
     expect(await one.unused()).toEqual(['idle', 'short'])
+  })
+
+  it('does not list what a loaded rule selects by labels', async () => {
+    const rules = [{ kind: 'alert', name: 'Failed', expr: '{job="nightly"} == 1', labels: [], annotations: [] }]
+    const one = await server(['nightly/backup_failed', 'idle'], { rules })
+    await one.observe(7)
+    expect([await one.unused(), (await one.use('backup_failed')).rules]).toEqual([['idle'], ['Failed']])
   })
 
   it('names the endpoints of remote write that may get a metric', async () => {

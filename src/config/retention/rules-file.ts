@@ -1,7 +1,7 @@
 // The file of --storage.retention.file. Its rules remove samples, so whatever could be a slip is an error: an empty
 // selector does not mean all series, and a missing time does not mean 0.
 import { limits } from '../../core/base/limits.ts'
-import { printDuration } from '../../core/model/duration.ts'
+import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import {
   defaultDelayMs,
   selectsAllOf,
@@ -28,7 +28,6 @@ export type RetentionFileContext = Readonly<{
   generalMs: number
 }>
 
-const hourMs = 3_600_000
 const forAllSeries = 'for all series, leave out "match"'
 
 const selector: Schema<string> = {
@@ -46,13 +45,21 @@ const selector: Schema<string> = {
   },
 }
 
+/** Keeps the text, because only that shows the unit. */
+const writtenDuration: Schema<string> = {
+  ...text(),
+  read: (node, reader, path) =>
+    duration().read(node, reader, path) === undefined ? undefined : text().read(node, reader, path),
+}
+
 const rule = struct(
   'RetentionRule',
-  { match: field(selector), time: field(optional(duration())) },
+  { match: field(selector), time: field(optional(writtenDuration)) },
   {
     check({ time }, report) {
       if (time === null) report(null, 'missing "time", such as 30d')
-      else if (time === 0) report('time', 'must be greater than 0. To store no samples, drop them by relabelling')
+      else if (parseDuration(time).ms === 0)
+        report('time', 'must be greater than 0. To store no samples, drop them by relabelling')
     },
   },
 )
@@ -70,7 +77,11 @@ export function parseRetentionRules(source: string, { path, generalMs }: Retenti
   if (file === undefined || reader.problems.length > 0) return { rules: null, problems: reader.problems, warnings: [] }
 
   const rules = file.rules.map(({ match, time }): RetentionRule => {
-    return { match, matchers: match === '' ? [] : parseMetricSelector(match).matchers!, timeMs: time! }
+    return {
+      match,
+      matchers: match === '' ? [] : parseMetricSelector(match).matchers!,
+      timeMs: parseDuration(time!).ms,
+    }
   })
   if (tree.documents > 1) reader.problemIn(file, null, 'the file has several YAML documents: join their rules')
   if (rules.length > limits.retentionRulesMax)
@@ -81,12 +92,13 @@ export function parseRetentionRules(source: string, { path, generalMs }: Retenti
   if (reader.problems.length > 0) return { rules: null, problems: reader.problems, warnings: [] }
 
   // The reader knows the positions, so from here on it collects the warnings
-  for (const [i, { matchers, timeMs }] of rules.entries()) {
+  for (const [i, { matchers }] of rules.entries()) {
     const earlier = rules.slice(0, i).findIndex((other) => selectsAllOf(other.matchers, matchers))
     if (earlier >= 0)
       reader.problemIn(file, ['rules', i], `has no effect, because rules[${earlier}] matches all its series first`)
-    if (timeMs < hourMs && timeMs % 60_000 === 0)
-      reader.problemIn(file, ['rules', i, 'time'], `${printDuration(timeMs)} means minutes. For a month, write 30d`)
+    const [minutes] = /\d+m(?!s)/.exec(file.rules[i]!.time!) ?? []
+    if (minutes !== undefined)
+      reader.problemIn(file, ['rules', i, 'time'], `${minutes} means minutes. For a month, write 30d`)
   }
   const warnings = reader.problems.map(printProblem)
   if (isNull(tree.root)) warnings.push(`${path} is empty, so it has no rules. If this is intended, write "rules: []"`)

@@ -35,6 +35,13 @@ export function ruleFinder(rules: readonly Pick<RetentionRule, 'matchers'>[]): (
   }
 }
 
+/** The rules that spare their series a later, shorter rule. */
+export function longRules(rules: readonly RetentionRule[]): RetentionRule[] {
+  return rules.filter(
+    ({ matchers, timeMs }, i) => matchers.length > 0 && rules.slice(i).some((later) => later.timeMs < timeMs),
+  )
+}
+
 /**
  * Whether every series that `inner` selects is also selected by `outer`. Patterns are not compared with each other, so
  * this may be false although it holds.

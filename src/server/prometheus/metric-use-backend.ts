@@ -7,9 +7,9 @@ import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import { compareText, metricNameLabel } from '../../core/model/labels.ts'
-import { equals, type Matcher } from '../../core/model/matcher.ts'
+import { equals, matchersKey, type Matcher } from '../../core/model/matcher.ts'
 import { compileMatchers } from '../../core/model/matching.ts'
-import type { RetentionRule } from '../../core/model/retention-rules.ts'
+import { longRules, type RetentionRule } from '../../core/model/retention-rules.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { forwarding } from '../../storage/metric-use/forwarding.ts'
 import { familiesOf, isAboutHealth, isGenerated } from '../../storage/metric-use/metric-kinds.ts'
@@ -18,6 +18,7 @@ import { isUnread, knownMs, observedMsMin } from '../../storage/metric-use/use-t
 import { Read, type Queryable } from '../../storage/query/queryable.ts'
 import type { QueriedResponse } from '../../storage/shards/shared/operations.ts'
 import { namesMetrics } from '../../storage/shards/worker/queried-metrics.ts'
+import { maxTimeMs, minTimeMs } from '../../web/api/prometheus/parameters.ts'
 import type { QueryLanguage } from '../../web/api/prometheus/query-routes.ts'
 import type { WithWarnings } from '../../web/api/prometheus/usage/cardinality-routes.ts'
 
@@ -25,7 +26,7 @@ export type MetricUseDependencies = Readonly<{
   recorder: Pick<UseRecorder, 'current'>
   /** What each storage worker remembers of the reads of these metrics. */
   workerReads: (metrics: readonly string[], signal: Cancellation) => Promise<readonly QueriedResponse[]>
-  queryable: Pick<Queryable, 'latest'>
+  queryable: Pick<Queryable, 'latest' | 'labelTexts'>
   clock: Clock
   lookbackMs: number
   language: QueryLanguage
@@ -44,6 +45,9 @@ export type MetricUseDependencies = Readonly<{
 /** A metric, or a whole histogram or summary. */
 type Family = Readonly<{ name: string; rows: readonly MetricUseRow[] }>
 
+/** Lists the names of the recording and alerting rules that read a metric. */
+type RuleReaders = (metric: string) => string[]
+
 const dayMs = 86_400_000
 
 export class MetricUseReports {
@@ -56,12 +60,13 @@ export class MetricUseReports {
   async use(metrics: readonly string[], signal: Cancellation): Promise<WithWarnings<MetricUseData>> {
     const { recorder, clock, dashboards, endpoints } = this.#deps
     const { table, warnings } = await recorder.current()
-    const unused = new Set((await this.#unusedOf(table.rows())).flatMap(namesOf))
+    const read = new Read(signal)
+    const rulesReading = await this.#ruleReaders(read)
+    const unused = new Set((await this.#unusedOf(table.rows(), rulesReading, read)).flatMap(namesOf))
     const titles = await dashboards(metrics)
     const arriving = await Promise.all(metrics.map((name) => this.#isArriving(name, signal)))
     const unobserved = metrics.filter((name) => table.get(name) === undefined)
     const unrecordedReads = await this.#unrecordedReads(unobserved, signal)
-    const rulesReading = this.#ruleReaders()
     const recorded = this.#recordedNames()
     const sentTo = forwarding(endpoints())
 
@@ -80,13 +85,17 @@ export class MetricUseReports {
       }
     })
     const observedMs = uses.length === 0 ? 0 : smallest(uses.map((use) => use.observedMs))
-    return { data: { queriesSinceMs: clock.nowMs() - observedMs, metrics: uses }, warnings }
+    return {
+      data: { queriesSinceMs: clock.nowMs() - observedMs, metrics: uses },
+      warnings: [...warnings, ...read.lacks],
+    }
   }
 
   async unused(signal: Cancellation): Promise<WithWarnings<UnusedMetricsData>> {
     const { table, warnings } = await this.#deps.recorder.current()
     const rows = table.rows()
-    const families = await this.#unusedOf(rows)
+    const read = new Read(signal)
+    const families = await this.#unusedOf(rows, await this.#ruleReaders(read), read)
     const sizes = families.length === 0 ? null : await this.#deps.sizes(signal)
     const recorded = this.#recordedNames()
     const sentTo = forwarding(this.#deps.endpoints())
@@ -111,7 +120,7 @@ export class MetricUseReports {
     metrics.sort((a, b) => b.bytes - a.bytes || compareText(a.name, b.name))
     const observedMs = Math.max(0, largest(rows.map(knownMs)))
     const shortRetentionDays = shortDaysWithin(this.#deps.retentionMs())
-    return { data: { observedMs, observedMsMin, shortRetentionDays, metrics }, warnings }
+    return { data: { observedMs, observedMsMin, shortRetentionDays, metrics }, warnings: [...warnings, ...read.lacks] }
   }
 
   /** The record lacks metrics that are only in blocks, such as backfilled ones. Returns when each was last read. */
@@ -122,9 +131,11 @@ export class MetricUseReports {
   }
 
   /** The families of which no query, rule or dashboard reads any part. */
-  async #unusedOf(rows: readonly MetricUseRow[]): Promise<Family[]> {
-    const rulesReading = this.#ruleReaders()
-    const isKeptLonger = keptLongerTest(this.#deps.retentionRules())
+  async #unusedOf(rows: readonly MetricUseRow[], rulesReading: RuleReaders, read: Read): Promise<Family[]> {
+    // The offered rule would override a longer one, whose metrics may be read once a year
+    const kept = longRules(this.#deps.retentionRules()).map(({ matchers }) => matchers)
+    const tests = await this.#nameTests(kept, read)
+    const isKeptLonger = (metric: string): boolean => tests.some((selects) => selects(metric))
     const isCandidate = (row: MetricUseRow): boolean =>
       isUnread(row) && !isAboutHealth(row.name) && !isKeptLonger(row.name) && rulesReading(row.name).length === 0
     const candidates = Array.from(familiesOf(rows), ([name, members]) => ({ name, rows: members })).filter((family) =>
@@ -145,25 +156,49 @@ export class MetricUseReports {
     return new Set(this.#rules().flatMap(({ kind, name }) => (kind === 'record' ? [name] : [])))
   }
 
-  /** Returns a function that lists the names of the rules that read a metric. */
-  #ruleReaders(): (metric: string) => string[] {
+  async #ruleReaders(read: Read): Promise<RuleReaders> {
     const selectors = this.#rules().flatMap((rule) =>
       [...this.#deps.language.selectorsOf(rule.expr), ...templateSelectors(rule)]
-        .filter(namesMetrics)
-        .map((selector) => {
-          const ofName = selector.filter(({ name }) => name === metricNameLabel)
-          const metric = ofName.find(({ kind }) => kind === '=')?.value
-          return { rule: rule.name, metric, matchers: compileMatchers(ofName) }
+        .filter(isSelective)
+        .map((matchers) => {
+          const metric = matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value
+          return { rule: rule.name, metric, matchers }
         }),
     )
-    // There can be thousands of both rules and metrics, but few patterns
-    const byMetric = Map.groupBy(selectors, ({ metric }) => metric)
+    const tests = await this.#nameTests(
+      selectors.map(({ matchers }) => matchers),
+      read,
+    )
+    // There can be thousands of both rules and metrics, but few selectors without a fixed name
+    const byMetric = Map.groupBy(
+      selectors.map((selector, i) => ({ ...selector, selects: tests[i]! })),
+      ({ metric }) => metric,
+    )
     return (metric) => {
-      const reading = [...(byMetric.get(metric) ?? []), ...(byMetric.get(undefined) ?? [])].filter(({ matchers }) =>
-        matchers.every((matcher) => matcher.matches(metric)),
-      )
-      return [...new Set(reading.map(({ rule }) => rule))]
+      const candidates = [...(byMetric.get(metric) ?? []), ...(byMetric.get(undefined) ?? [])]
+      return [...new Set(candidates.filter(({ selects }) => selects(metric)).map(({ rule }) => rule))]
     }
+  }
+
+  /** For each selector, whether it selects a metric: by its name, or else by the labels of a stored series. */
+  async #nameTests(selectors: readonly (readonly Matcher[])[], read: Read): Promise<((metric: string) => boolean)[]> {
+    const storedNames = new Map<string, ReadonlySet<string>>()
+    for (const matchers of selectors.filter((one) => !namesMetrics(one))) {
+      if (storedNames.has(matchersKey(matchers))) continue
+      const selection = { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
+      const options = { skipsBucket: true, isCheck: true }
+      const names = await this.#deps.queryable.labelTexts(metricNameLabel, { ...selection, ...options }, read)
+      storedNames.set(matchersKey(matchers), new Set(names))
+    }
+
+    return selectors.map((matchers) => {
+      if (namesMetrics(matchers)) {
+        const ofName = compileMatchers(matchers.filter(({ name }) => name === metricNameLabel))
+        return (metric) => ofName.every((matcher) => matcher.matches(metric))
+      }
+      const names = storedNames.get(matchersKey(matchers))!
+      return (metric) => names.has(metric)
+    })
   }
 
   async #isArriving(metric: string, signal: Cancellation): Promise<boolean> {
@@ -180,6 +215,10 @@ export class MetricUseReports {
   }
 }
 
+/** False for a selector such as `{__name__=~".+"}`, by which a rule counts all series. */
+const isSelective = (matchers: readonly Matcher[]): boolean =>
+  namesMetrics(matchers) || matchers.some(({ name }) => name !== metricNameLabel)
+
 const namesOf = ({ rows }: Family): string[] => rows.map(({ name }) => name)
 
 /**
@@ -192,17 +231,6 @@ function templateSelectors(rule: RuleOptions): Matcher[][] {
     .filter((text) => text.includes('{{') && /\bquery\b/.test(text))
     .flatMap((text) => text.match(/[\w:]+/g) ?? [])
   return Array.from(new Set(words), (word) => [equals(metricNameLabel, word)])
-}
-
-/**
- * Whether a retention rule names a metric to spare it a later, shorter rule. Such a metric may be read once a year, and
- * the offered rule would override that one.
- */
-function keptLongerTest(rules: readonly RetentionRule[]): (metric: string) => boolean {
-  const names = rules
-    .filter(({ matchers, timeMs }, i) => namesMetrics(matchers) && rules.slice(i).some((one) => one.timeMs < timeMs))
-    .map(({ matchers }) => compileMatchers(matchers.filter(({ name }) => name === metricNameLabel)))
-  return (metric) => names.some((matchers) => matchers.every((matcher) => matcher.matches(metric)))
 }
 
 /** Three days let a user look on Monday at what happened on Friday. */

@@ -61,6 +61,17 @@ it('warns of a rule after one for all series, and of minutes', () => {
   ])
 })
 
+it.each([
+  ['60m', '60m'],
+  ['120m', '120m'],
+  ['1y6m', '6m'],
+  ['2h', null],
+  ['500ms', null],
+])('warns that the time %s may mean months: %s', (time, minutes) => {
+  const warnings = minutes === null ? [] : [expect.stringContaining(`: ${minutes} means minutes`)]
+  expect(parse(listOf(`{ time: ${time} }`)).warnings).toEqual(warnings)
+})
+
 it('is refused beside a bucket', () => {
   expect(JSON.stringify(parseServeFlags(['--storage.retention.file=r.yml', '--objstore.config-file=b.yml']))).toContain(
     'cannot be used with a bucket',
