@@ -3296,6 +3296,17 @@ data:
         expr: increase(promhive_storage_losses_found_total{job="promhive"}[1h]) > 0
         labels:
           severity: warning
+      - alert: PromhiveRetentionRulesHeld
+        annotations:
+          description: The page Storage of {{ $labels.namespace }}/{{ $labels.pod }} says
+            why.
+          summary: Retention rules have been held for two days, so expired samples fill
+            the disk.
+        expr: max without (reason) (max_over_time(promhive_retention_rules_held{job="promhive"}[15m]))
+          == 1
+        for: 2d
+        labels:
+          severity: warning
       - alert: PromhiveBucketDown
         annotations:
           description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} says

@@ -134,6 +134,39 @@ it('the alert for a vanished metric names it and its rule, and outlasts a restar
   expect(status, stdout + stderr).toBe(0)
 })
 
+it('the alert for held retention rules fires after two days, across a restart and a change of the reason', () => {
+  const { path, remove } = temporaryDirectory()
+  onTestFinished(remove)
+  writeFileSync(
+    join(path, 'machines.yml'),
+    machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'promhive tool backtest'),
+  )
+  const input_series = Object.entries({ space: '1+0x100 0 1+0x100 0+0x400', members: '0+0x202 1+0x400' }).map(
+    ([reason, values]) => ({ series: `promhive_retention_rules_held{instance="a", reason="${reason}"}`, values }),
+  )
+  const alert = {
+    exp_labels: { instance: 'a', severity: 'warning' },
+    exp_annotations: {
+      summary: 'Retention rules on a have been held for two days: the page Storage says why',
+      runbook_url: '/manual?page=runbook-server#retention-rules-are-held',
+    },
+  }
+  const alert_rule_test = [
+    { eval_time: '47h', alertname: 'RetentionRulesHeld', exp_alerts: [] },
+    { eval_time: '49h', alertname: 'RetentionRulesHeld', exp_alerts: [alert] },
+  ]
+  const tests = [{ interval: '5m', input_series, alert_rule_test }]
+  writeFileSync(
+    join(path, 'test.yml'),
+    JSON.stringify({ rule_files: ['machines.yml'], evaluation_interval: '5m', tests }),
+  )
+  const { status, stdout, stderr } = spawnSync(node, [program, 'tool', 'test', 'rules', 'test.yml'], {
+    cwd: path,
+    encoding: 'utf8',
+  })
+  expect(status, stdout + stderr).toBe(0)
+})
+
 it('the heartbeat stops with the receiver, a stale push pages, and a failing receiver does not page twice', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)

@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: A node has found damaged files.
           description: 'Check the disk of {{ $labels.namespace }}/{{ $labels.pod }}. Its log names the files.'
+      - alert: PromhiveRetentionRulesHeld
+        expr: max without (reason) (max_over_time(promhive_retention_rules_held{job="promhive"}[15m])) == 1
+        for: 2d
+        labels: { severity: warning }
+        annotations:
+          summary: Retention rules have been held for two days, so expired samples fill the disk.
+          description: 'The page Storage of {{ $labels.namespace }}/{{ $labels.pod }} says why.'
       - alert: PromhiveBucketDown
         expr: promhive_history_bucket_up{job="promhive"} == 0
         for: 15m

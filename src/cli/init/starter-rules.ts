@@ -146,6 +146,15 @@ ${serviceRules.join('')}${pushRule}
           summary: 'A rule in {{ $labels.rule_group }} fails, so its alerts cannot fire'
           runbook_url: ${runbook('runbook-server#a-rule-fails')}
 
+      - alert: RetentionRulesHeld
+        expr: max without (reason) (max_over_time(promhive_retention_rules_held[15m])) == 1
+        for: 2d
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Retention rules on {{ $labels.instance }} have been held for two days: the page Storage says why'
+          runbook_url: ${runbook('runbook-server#retention-rules-are-held')}
+
       - alert: MetricVanished
         expr: max by (rule, metric) (promhive_rule_metric_vanished)
         for: 10m
