@@ -86,5 +86,10 @@ export class OwnEntry {
 }
 
 function isSameRules(a: StatedRules | undefined, b: StatedRules | undefined): boolean {
-  return a?.digest === b?.digest && a?.isInForce === b?.isInForce
+  return (
+    a?.digest === b?.digest &&
+    a?.isInForce === b?.isInForce &&
+    a?.isCancelled === b?.isCancelled &&
+    a?.hasOtherFile === b?.hasOtherFile
+  )
 }

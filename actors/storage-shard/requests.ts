@@ -365,7 +365,7 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
     setBlockOptions: (options) => {
       cuts.setOptions(options)
       compaction.options = options
-      blocks.expired.setCutoffs(options.cutoffs ?? null)
+      blocks.expired.configure(options)
       return done
     },
     snapshotTo: async ({ directory, skipHead }) => {
@@ -435,6 +435,7 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
       compaction.start()
 
       const response: MaintainResponse = {
+        hasArrivals: blocks.arrivals.all().length > 0,
         blocks: blocks.inOrder().map((block) => ({ meta: block.meta, sizeBytes: blocks.sizeOf(block) })),
         heads: Array.from(shards.values(), (shard) => ({
           shard: shard.id,
@@ -595,10 +596,16 @@ function status(state: WorkerState): WorkerStatus {
 }
 
 type RewriteOperation =
-  'rewriteHold' | 'startRewrite' | 'startExpiryCheck' | 'rewriteState' | 'expiringBlocks' | 'dropExpiredBlock'
+  | 'rewriteHold'
+  | 'startRewrite'
+  | 'startExpiryCheck'
+  | 'rewriteState'
+  | 'expiringBlocks'
+  | 'dropExpiredBlock'
+  | 'countArrivals'
 
 /** The handlers by which the main thread has one block at a time made dense, or rid of its expired samples. */
-function rewriteRequests({ compaction: { rewrites } }: WorkerState): Handlers<RewriteOperation> {
+function rewriteRequests({ blocks, compaction: { rewrites } }: WorkerState): Handlers<RewriteOperation> {
   const done = { body: null }
   return {
     rewriteHold: (rewrite) => ({ body: rewrites.holdOf(rewrite) }),
@@ -613,5 +620,12 @@ function rewriteRequests({ compaction: { rewrites } }: WorkerState): Handlers<Re
     rewriteState: () => ({ body: rewrites.state }),
     expiringBlocks: () => ({ body: rewrites.expiring() }),
     dropExpiredBlock: ({ ulid }) => ({ body: rewrites.dropExpired(ulid) }),
+    countArrivals: (announcement) => {
+      const { arrivals } = blocks
+      if (announcement !== null) arrivals.count(announcement)
+      const waiting = arrivals.all().map(({ startMs, endMs, announced }) => ({ startMs, endMs, announced }))
+      const settled = blocks.foreign().filter(({ meta }) => !arrivals.isWaiting(meta))
+      return { body: { waiting, settledForeignBlocks: settled.map(({ meta }) => meta.ulid) } }
+    },
   }
 }

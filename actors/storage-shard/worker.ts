@@ -86,7 +86,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const blocks = new WorkerBlocks({ ...commonDeps, views: head.views, shards, manifests, hinted, onChange, onReload })
   const damage: BlockDamage = new BlockDamage({ ...commonDeps, shards, blocks, manifests })
   const scrub = new Scrub({ ...commonDeps, shards, blocks, damage, manifests })
-  blocks.expired.setCutoffs(setup.blocks.cutoffs ?? null)
+  blocks.expired.configure(setup.blocks)
   blocks.reload()
 
   // The jobs that write files: tombstones, compactions, cuts (from the head to a block) and snapshots

@@ -52,8 +52,15 @@ export type ClusterNode = Readonly<{
   incarnation?: Incarnation | undefined
 }>
 
-/** A digest of a node's retention rules, and whether their delay has passed. */
-export type StatedRules = Readonly<{ digest: string; isInForce: boolean }>
+/** A digest of a node's retention rules, and whether their delay has passed. Release 0.9 drops the optional fields. */
+export type StatedRules = Readonly<{
+  digest: string
+  isInForce: boolean
+  /** Set while the rules wait, although they were in force on the node before a change. */
+  isCancelled?: boolean | undefined
+  /** Set while the node's file is missing or differs from the rules, which pauses the delay on all members. */
+  hasOtherFile?: boolean | undefined
+}>
 
 /**
  * One run of a node's process. `epoch` grows with each start; `id` is random, and tells apart two processes that chose
@@ -171,7 +178,15 @@ const node = object({
   reads: withDefault<number | undefined>(count, undefined),
   headBytes: withDefault<number | undefined>(count, undefined),
   receivesWrites: withDefault<boolean | undefined>(flag, undefined),
-  retentionRules: withDefault<StatedRules | undefined>(object({ digest: text, isInForce: flag }), undefined),
+  retentionRules: withDefault<StatedRules | undefined>(
+    object({
+      digest: text,
+      isInForce: flag,
+      isCancelled: withDefault<boolean | undefined>(flag, undefined),
+      hasOtherFile: withDefault<boolean | undefined>(flag, undefined),
+    }),
+    undefined,
+  ),
   state,
   incarnation: withDefault<Incarnation | undefined>(object({ epoch: count, id: text }), undefined),
 })

@@ -15,6 +15,7 @@ export const manualTopics = {
   retentionRules: 'retention',
   retentionApply: 'retention#3-give-the-rules-to-the-server',
   retentionDelay: 'retention#4-wait-for-the-delay',
+  retentionArrivals: 'retention#samples-that-arrive-later',
   retentionHeld: 'retention#samples-stay-although-their-time-has-passed',
   unusedMetrics: 'unused-metrics',
   denseBlocks: 'dense-blocks',

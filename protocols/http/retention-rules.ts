@@ -6,15 +6,32 @@ export type RetentionRuleData = Readonly<{
   timeMs: number
 }>
 
-export const retentionHoldReasons = ['members', 'clock', 'sidecar', 'space', 'damage', 'busy', 'failure'] as const
+export const retentionHoldReasons = [
+  'members',
+  'file',
+  'clock',
+  'sidecar',
+  'space',
+  'damage',
+  'busy',
+  'failure',
+] as const
 export type RetentionHoldReason = (typeof retentionHoldReasons)[number]
 
 /** Why samples stay although their time has passed. */
 export type RetentionHold = Readonly<{
   reason: RetentionHoldReason
   why: string
-  /** How many blocks wait; null if the hold concerns all of them. */
+  /** How many blocks wait; null if the hold concerns all of them. The reason `file` only pauses the delay. */
   blocks: number | null
+}>
+
+/** Samples from `startMs` to `endMs` that a join, backfill, import or restore has added. */
+export type RetentionArrival = Readonly<{
+  startMs: number
+  endMs: number
+  /** Until then, the rules remove none of them. */
+  untilMs: number
 }>
 
 export type RetentionRulesStatus = Readonly<{
@@ -23,9 +40,13 @@ export type RetentionRulesStatus = Readonly<{
   inForce: readonly RetentionRuleData[]
   /**
    * The rules of the file, if they differ. Until `untilMs`, a sample goes only if both sets would remove it. The end
-   * moves while the server is stopped, and while the members of a hive have different rules.
+   * moves while the server is stopped, and while the delay pauses.
    */
   waiting: Readonly<{ rules: readonly RetentionRuleData[]; untilMs: number }> | null
+  /** Those that are old enough for a rule. The first ends soonest. */
+  arrivals: readonly RetentionArrival[]
+  /** True while the file differs from the loaded rules, or the members of a hive have different ones. */
+  isDelayPaused: boolean
   holds: readonly RetentionHold[]
   /** About rules that match nothing, are hidden by an earlier one, or are shorter than a window that a rule reads. */
   warnings: readonly string[]

@@ -143,6 +143,161 @@ it('waits again for rules that only a dead node still has in force', async () =>
   expect(statusOf(hive, 'a').waiting).not.toBeNull()
 })
 
+it('ends the delay when all members have cancelled a change, but not for one that has missed its end', async () => {
+  const [rules, longer] = [short, rulesOf({ '': '1h' })].map((one) => ({ ...one, delayMs: 20_000 }))
+  const hive = await hiveOf('ab', rules)
+  const editAll = async (next) => {
+    for (const name of 'ab') await reload(hive, name, next)
+    await hive.wait(1)
+    await maintain(hive)
+  }
+  const waiting = () => ['a', 'b'].map((name) => statusOf(hive, name).waiting !== null)
+  await maintain(hive)
+  await hive.wait(20)
+  await maintain(hive)
+  await editAll(longer)
+  await editAll(rules)
+  expect(waiting()).toEqual([false, false])
+
+  await editAll(longer)
+  hive.world.crash('b')
+  await hive.wait(20)
+  await maintain(hive)
+  await editAll(rules)
+  await hive.start('b')
+  await maintain(hive)
+  expect(waiting()).toEqual([true, true])
+})
+
+const delayMs = 60_000
+const delayed = { ...short, delayMs }
+
+/** A hive whose rules have passed their delay. */
+async function inForce(names: string, options = {}) {
+  const hive = await hiveOf(names, delayed, options)
+  await maintain(hive)
+  await hive.wait(delayMs / 1000)
+  await maintain(hive)
+  expect(statusOf(hive, 'a').waiting).toBeNull()
+  return hive
+}
+
+it('gives the history of a joining node one delay, which a later copy does not repeat', async () => {
+  const hive = await inForce('a')
+  const hasHistory = (name) => replicaOf(hive, name)['{__name__="m", id="0"}'][0] < hive.startMs
+  hive.world.startNode('b')
+  hive.backfill('b')
+  await hive.start()
+  await maintain(hive)
+  await hive.wait(30)
+  await maintain(hive)
+  expect(['a', 'b'].map((name) => [hasHistory(name), statusOf(hive, name).arrivals.length])).toEqual([
+    [true, 1],
+    [true, 1],
+  ])
+
+  await hive.world.run(hive.world.node('a').membership.drain(hive.world.node('b').membership.number))
+  await hive.start('c')
+  await maintain(hive, ['a', 'c'])
+  expect(hasHistory('c')).toBe(true)
+  await hive.wait(30)
+  await maintain(hive, ['a', 'c'])
+  expect([hasHistory('a'), hasHistory('c'), falseLosses(hive)]).toEqual([false, false, []])
+})
+
+async function liveWithArrivals(seed: number) {
+  const rng = seededRng(seed)
+  const pick = (list) => list[rng.below(list.length)]
+  const hive = await inForce('ab', {
+    seed,
+    shards: 1 + rng.below(2),
+    workers: 1 + rng.below(2),
+    denseAfterMs: seed % 2,
+  })
+  const { world } = hive
+  const table = () => world.nodes[0].membership.table
+  const nowMs = () => world.clock.nowMs()
+  const isShort = (id) => Number(id) <= 3
+  const expire = (isMeant) => {
+    for (const key of hive.samples.keys()) {
+      const [id, timeMs] = key.split(',')
+      if (isShort(id) && isMeant(Number(timeMs))) hive.samples.set(key, 'maybe')
+    }
+  }
+  expire((timeMs) => timeMs < hive.nextMs - 8 * 60_000)
+
+  /** `announcedMs` is the first time at which a node has shown the notice. */
+  const arrivals = []
+  const arrive = (name) => {
+    const window = arrivals.length + 1
+    hive.backfill(name, window)
+    arrivals.push({ startMs: hive.startMs - window * windowMs, announcedMs: Infinity })
+  }
+  async function maintainAll() {
+    for (const { name, storage } of world.nodes) {
+      await world.run(storage.maintain())
+      for (const arrival of arrivals)
+        if (statusOf(hive, name).arrivals.some((one) => one.startMs <= arrival.startMs && arrival.startMs <= one.endMs))
+          arrival.announcedMs = Math.min(arrival.announcedMs, nowMs())
+    }
+    await hive.wait(3)
+  }
+
+  const events = {
+    async backfill() {
+      arrive(pick(world.nodes).name)
+      await maintainAll()
+      await hive.settle()
+    },
+    async join() {
+      const name = ['c', 'd'].find((one) => !world.names.includes(one))
+      if (name === undefined) return
+      world.startNode(name)
+      arrive(name)
+      await hive.start()
+    },
+    wait: () => hive.wait(25),
+    async restart() {
+      const { name } = pick(world.nodes)
+      world.crash(name)
+      await hive.start(name)
+    },
+    async damage() {
+      const { name } = pick(world.nodes)
+      const block = [...hive.blocks(name, 0), ...hive.blocks(name, 1)].sort()[0]
+      if (block === undefined) return
+      hive.flip(name, `${block}/chunks/000001`)
+      await hive.scrub()
+      await hive.settle()
+    },
+    compare: () => compare(hive).catch(() => {}),
+    split: () =>
+      world.run(world.nodes[0].membership.reshard(4)).then(
+        () => hive.settle(),
+        () => {},
+      ),
+  }
+  for (let step = 0; step < 8; step++) {
+    const event = step === 0 ? pick(['backfill', 'join']) : pick(Object.keys(events))
+    world.addToLog(`---- ${event}`)
+    await events[event]()
+    await maintainAll()
+    for (const { startMs, announcedMs } of arrivals)
+      if (nowMs() - announcedMs >= delayMs) expire((timeMs) => timeMs >= startMs && timeMs < startMs + windowMs)
+    expect(await hive.readReplicas(), `after ${event}`).toMatchObject([0, 1].map(() => ({ missing: 0, wrong: 0 })))
+  }
+
+  await maintainAll()
+  await hive.wait(delayMs / 1000)
+  for (let round = 0; round < 3; round++) await maintainAll()
+  for (const [shard, { ready }] of table().rows.entries())
+    for (const node of ready)
+      for (const [series, times] of Object.entries(replicaOf(hive, nodeOf(table(), node).name, shard)))
+        expect(times[0] > hive.startMs, series).toBe(isShort(/id="(\d)"/.exec(series)[1]))
+  expect(falseLosses(hive)).toEqual([])
+  expect(world.log.filter((line) => /BUG|Actor failed|worker ended|cannot apply/.test(line))).toEqual([])
+}
+
 async function live(seed: number) {
   const rng = seededRng(seed)
   const pick = (list) => list[rng.below(list.length)]
@@ -202,7 +357,6 @@ async function live(seed: number) {
     async backfill() {
       const { name } = pick(members())
       hive.backfill(name)
-      // A node learns at its next maintenance that the rules are held. Until then, it hides what they have expired
       await maintain(hive)
       await hive.settle()
     },
@@ -242,3 +396,8 @@ async function live(seed: number) {
 }
 
 it.each(Array.from({ length: seeds }, (_, i) => first + i))('ends a random life with equal replicas: seed %i', live)
+
+it.each(Array.from({ length: seeds }, (_, i) => first + i))(
+  'removes what joins and backfills bring only after its notice, and then all of it: seed %i',
+  liveWithArrivals,
+)

@@ -6,6 +6,7 @@ import { replaceFile } from '../../src/core/ports/disk.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { dispensableTest } from '../../src/cli/migrate/copies.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
+import { readManifest, writeManifest } from '../../src/storage/shards/shared/manifest-file.ts'
 import { blockNames, linkBlock } from '../../src/storage/tsdb/block/directory.ts'
 import { blockKey } from '../../src/storage/tsdb/block/key.ts'
 import { readMeta } from '../../src/storage/tsdb/block/meta.ts'
@@ -39,8 +40,9 @@ async function begin(times, { delay = '0s', ...options } = {}) {
   return { ...setting, original, path: `/data/${original.ulid}` }
 }
 
-async function open(disk, options, startMs = baseMs) {
+async function open(disk, { readRules, ...options }, startMs = baseMs) {
   const world = new StorageWorld(disk, startMs, { ...smallWorld, snapshotEveryMs: 24 * hourMs, ...options })
+  world.readRules = readRules
   const storage = await world.open()
   return {
     disk,
@@ -65,9 +67,9 @@ const metasOf = (disk) =>
 const drafts = (disk) => disk.list('/data').filter((name) => name.endsWith('.tmp-for-creation'))
 
 it('keeps what the rules keep in a random life', async () => {
-  const { problems, removed } = await liveWithRules(1, 12)
+  const { problems, removed, removedArrivals } = await liveWithRules(1, 12)
   expect(problems).toEqual([])
-  expect(removed).toBeGreaterThan(0)
+  expect(Math.min(removed, removedArrivals)).toBeGreaterThan(0)
 })
 
 it.each([0, 1])('rewrites a block in its format, with its key and sources; dense after %i', async (denseAfterMs) => {
@@ -131,6 +133,105 @@ it.each([
   expect(again.stored()).toEqual(all)
   await again.maintain(300_000)
   expect(again.stored()).toEqual(left)
+})
+
+it('ends the delay when a change is cancelled', async () => {
+  const { maintain, edit, status } = await begin({ a: '20h' }, { delay: '10m' })
+  await maintain(600_000)
+  await edit({ b: '1h' }, '10m')
+  await edit({ a: '20h' }, '10m')
+  expect(status()).toMatchObject({ inForce: [{ match: 'a' }], waiting: null })
+})
+
+it.each([
+  { file: 'missing', rules: null },
+  { file: 'corrected', rules: rulesOf({ a: '20h' }, '10m') },
+  { file: 'given a longer delay', rules: rulesOf({ a: '1h' }, '1d') },
+])('pauses the delay while the file is $file', async ({ rules }) => {
+  let inFile = rulesOf({ a: '1h' }, '10m')
+  const { world, maintain, status, stored } = await begin({ a: '1h' }, { delay: '10m', readRules: () => inFile })
+  await maintain(540_000)
+  inFile = rules
+  await maintain(hourMs)
+  expect([stored(), status()]).toMatchObject([all, { isDelayPaused: true, holds: [{ reason: 'file' }] }])
+
+  inFile = world.options.retentionRules
+  await maintain()
+  expect([stored(), status().holds]).toEqual([all, []])
+  await maintain(60_000)
+  expect(stored()).toEqual(['b', 'c'])
+})
+
+/** The rule for `a` has passed its delay of ten minutes, and has removed that series. */
+async function inForce(options = {}) {
+  const setting = await begin({ a: '1h' }, { delay: '10m', ...options })
+  linkBlock(setting.disk, setting.path, '/snapshot')
+  await setting.maintain(600_000)
+  expect([setting.stored(), setting.status().arrivals]).toEqual([['b', 'c'], []])
+  return setting
+}
+
+const backfill = ({ disk }) => addBlock(disk, ['a'], baseMs - 20 * hourMs)
+
+it.each([
+  { what: 'a backfill', add: backfill },
+  { what: 'a backfill that several workers read', add: backfill, workers: 2 },
+  { what: 'a block from a snapshot', add: ({ disk, path }) => linkBlock(disk, '/snapshot', path) },
+])('announces $what, and leaves it alone for one delay', async ({ add, workers = 1 }) => {
+  const setting = await inForce({ workers })
+  const { world, maintain, status, stored, visible } = setting
+  add(setting)
+  await maintain(300_000)
+  expect(status().arrivals.map(({ untilMs }) => untilMs - world.clock.nowMs())).toEqual([600_000])
+  await maintain(540_000)
+  expect([stored(), await visible()]).toEqual([all, all])
+
+  await maintain(60_000)
+  expect([stored(), await visible(), status().arrivals]).toEqual([['b', 'c'], ['b', 'c'], []])
+})
+
+it.each([
+  { what: 'a backfill during a stop', between: () => {} },
+  {
+    what: 'a backfill into a directory of release 0.9',
+    between: (disk) => {
+      const { knownBlocks: _, arrivals: __, ...manifest } = readManifest(disk, '/data/promhive/shards/0')
+      writeManifest(disk, '/data/promhive/shards/0', manifest)
+    },
+  },
+])('gives $what one delay, which a crash does not repeat', async ({ between }) => {
+  const first = await inForce()
+  await first.world.run(first.storage.close())
+  between(first.disk)
+  backfill(first)
+
+  const second = await open(first.disk, first.world.options)
+  await second.maintain()
+  await second.maintain(540_000)
+  second.world.crash()
+  const third = await open(first.disk, first.world.options, baseMs + hourMs)
+  await third.maintain()
+  expect(third.stored()).toEqual(all)
+  await third.maintain(60_000)
+  expect(third.stored()).toEqual(['b', 'c'])
+})
+
+it('keeps no backfill longer because others of its time keep coming', async () => {
+  const { disk, maintain } = await inForce()
+  const oldest = []
+  for (let i = 0; i < 8; i++) {
+    addBlock(disk, ['a'], baseMs - 20 * hourMs + i)
+    await maintain()
+    oldest.push(
+      Math.min(
+        ...timesInBlocks(disk)
+          .get('{__name__="a"}')
+          .map((time) => time % 15_000),
+      ),
+    )
+    await maintain(180_000)
+  }
+  expect(oldest).toEqual([0, 0, 0, 0, 1, 2, 3, 4])
 })
 
 it('pauses after the clock has jumped ahead', async () => {

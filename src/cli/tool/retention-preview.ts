@@ -44,9 +44,17 @@ async function ofFile(client: ApiClient, file: string, io: CheckIo): Promise<Fou
 async function ofServer(client: ApiClient): Promise<Found> {
   const { data } = await client.request('GET', '/api/promhive/storage', [])
   const { nowMs, retention, rules, rulesStatus, forecast } = data as StorageData
-  const { waiting = null, holds = [], warnings = [] } = rulesStatus ?? {}
-  const notes = holds.map(({ why }) => `Samples stay although their time has passed: ${oneLine(why)}.`)
-  if (waiting !== null) notes.unshift(`The rules take effect on ${minuteText(waiting.untilMs)}.`)
+  // Release 0.9 sends neither `arrivals` nor `isDelayPaused`
+  const { waiting = null, arrivals = [], isDelayPaused = false, holds = [], warnings = [] } = rulesStatus ?? {}
+  const dated = (ms: number): string => (isDelayPaused ? 'after their delay, which pauses' : `on ${minuteText(ms)}`)
+  const notes = [
+    ...(waiting === null ? [] : [`The rules take effect ${dated(waiting.untilMs)}.`]),
+    ...arrivals.map(
+      ({ startMs, endMs, untilMs }) =>
+        `For the added samples from ${minuteText(startMs)} to ${minuteText(endMs)}, the rules take effect ${dated(untilMs)}.`,
+    ),
+    ...holds.map(({ why }) => `Samples stay although their time has passed: ${oneLine(why)}.`),
+  ]
   if (rulesStatus === null) notes.push('The server has no retention rules. To try some, name their file.')
   const preview = { nowMs, problems: [], warnings, generalMs: retention.timeMs, rules, forecast, presentForecast: null }
   return { preview, notes }

@@ -1,7 +1,7 @@
 // Retention rules act only while all members of a hive have the same ones. Each node states a digest of its rules in
 // the table. So a node that is down counts with the rules that it had, and holds up only a change of them.
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { StatedRules } from '../../../protocols/bus/cluster-table.ts'
+import type { ClusterNode, StatedRules } from '../../../protocols/bus/cluster-table.ts'
 import { upgradeForRetentionRules } from '../../../protocols/bus/older-members.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
@@ -19,9 +19,9 @@ export class TableRuleAgreement implements RuleAgreement {
     this.#membership = membership
   }
 
-  publish({ rules, delayMs }: RetentionRules, { isInForce }: Readonly<{ isInForce: boolean }>): void {
+  publish({ rules, delayMs }: RetentionRules, state: Omit<StatedRules, 'digest'>): void {
     const digest = sha256Hex(`${delayMs} ${rulesKey(rules)}`).slice(0, digestLength)
-    this.#own = rules.length === 0 ? undefined : { digest, isInForce }
+    this.#own = rules.length === 0 ? undefined : { digest, ...state }
     this.#membership.stateRetentionRules(this.#own)
   }
 
@@ -45,6 +45,20 @@ export class TableRuleAgreement implements RuleAgreement {
     return currentNodes(membership.table)
       .filter(({ number }) => number !== membership.number && membership.isAlive(number))
       .some(({ retentionRules: stated }) => stated?.isInForce === true && stated.digest === this.#own?.digest)
+  }
+
+  isCancelled(): boolean {
+    return this.#others.every(
+      ({ retentionRules: stated }) => stated?.isCancelled === true || stated?.isInForce === true,
+    )
+  }
+
+  pausingNodes(): string[] {
+    return this.#others.filter(({ retentionRules }) => retentionRules?.hasOtherFile === true).map(({ name }) => name)
+  }
+
+  get #others(): ClusterNode[] {
+    return currentNodes(this.#membership.table).filter(({ number }) => number !== this.#membership.number)
   }
 
   refresh(): Promise<void> {

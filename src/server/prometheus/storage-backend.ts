@@ -34,9 +34,8 @@ export function usageReports(deps: StorageBackendDependencies, series: SeriesBac
     return ofOwnRules.get(current)!
   }
 
-  const hasSeries: UsageDependencies['hasSeries'] = async (matchers, signal) => {
-    const allTimes = { startMs: minTimeMs, endMs: maxTimeMs }
-    const query = { matchers: [matchers], ...allTimes, limit: 1, skipsBucket: true, isCheck: true }
+  const hasSeries: UsageDependencies['hasSeries'] = async (matchers, signal, startMs = minTimeMs) => {
+    const query = { matchers: [matchers], startMs, endMs: maxTimeMs, limit: 1, skipsBucket: true, isCheck: true }
     try {
       const { values, warnings } = await reserving(signal, (reservation) => series.labelNames(query, reservation))
       // The series may be among those that cannot be read now

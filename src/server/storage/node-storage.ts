@@ -1,12 +1,16 @@
 // Opens the storage with the settings from flags and configuration, on Node's ports.
 import { globSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { readText } from '../../config/config-files.ts'
+import { parseRetentionRules } from '../../config/retention/rules-file.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Compute } from '../../core/ports/compute.ts'
 import { printLabels } from '../../core/model/labels.ts'
+import type { RetentionRules } from '../../core/model/retention-rules.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
+import { nodeConfigFiles } from '../prometheus/config-files.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
@@ -90,6 +94,7 @@ export function openNodeStorage(
       logger,
       replay,
       collectGarbage,
+      readRules,
       freeBytes: () => settings.memory.limitBytes - residentBytes(),
       onRecovering: recovering.resolve,
       ...(hive !== undefined && { hive: hive.part }),
@@ -98,6 +103,12 @@ export function openNodeStorage(
 
   storage.catch(() => recovering.resolve()) // the start of the server handles the error
   return { storage, recovering: recovering.promise, replay }
+}
+
+/** Null if the file is missing or invalid. */
+function readRules(path: string): RetentionRules | null {
+  const source = readText(path, nodeConfigFiles, [])
+  return source === null ? null : parseRetentionRules(source, { path, generalMs: 0 }).rules
 }
 
 /** The settings of the storage that a reload may change. */

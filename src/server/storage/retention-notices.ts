@@ -1,6 +1,7 @@
-// Says in notices and in the log what new retention rules will remove, what holds them up, and which look like
+// Says in notices and in the log what retention rules will remove after a delay, what holds them up, and which look like
 // mistakes. The figures are those of the page Storage.
 import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
+import type { RetentionArrival } from '../../../protocols/http/retention-rules.ts'
 import type { StorageData } from '../../../protocols/http/storage-responses.ts'
 import { Cancel, type Cancellation } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -35,6 +36,8 @@ export class RetentionNotices {
   #shown: readonly Notice[] = []
   #dueMs = -Infinity
   #reloads = 0
+  /** The time ranges of the arrivals that have been logged. */
+  #arrivals: readonly string[] = []
   #isMeasuring = false
 
   constructor(deps: RetentionNoticesDependencies) {
@@ -51,8 +54,21 @@ export class RetentionNotices {
 
   /** To be called after each maintenance of the storage. */
   update(): void {
+    this.#noteArrivals()
     this.#show()
     if (!this.#isMeasuring && this.#deps.clock.monotonicMs() >= this.#dueMs) void this.#measure()
+  }
+
+  #noteArrivals(): void {
+    const { arrivals = [] } = this.#deps.status() ?? {}
+    for (const arrival of arrivals.filter((one) => !this.#arrivals.includes(printRange(one)))) {
+      this.#deps.logger.warn(
+        { samples: printRange(arrival), until: printTime(arrival.untilMs) },
+        'Samples have been added that may be too old for the retention rules: they stay only for the delay',
+      )
+      this.#dueMs = -Infinity
+    }
+    this.#arrivals = arrivals.map(printRange)
   }
 
   async #measure(): Promise<void> {
@@ -67,15 +83,16 @@ export class RetentionNotices {
     if (reloads !== this.#reloads) return this.update()
     if (data === null) return
 
-    const { waiting = null, warnings = [] } = data.rulesStatus ?? {}
-    const removals = waiting === null ? [] : removalsOf(data.rules)
+    const { waiting = null, arrivals = [], warnings = [] } = data.rulesStatus ?? {}
+    const isDelayed = waiting !== null || arrivals.length > 0
+    const removals = isDelayed ? removalsOf(data.rules) : []
     for (const warning of warnings.filter((one) => !this.#findings.warnings.includes(one)))
       logger.warn({ warning }, 'A retention rule may not do what was intended')
     if (removals.length > 0 && this.#findings.removals.length === 0)
-      logger.warn({ removals }, 'New retention rules will remove samples')
+      logger.warn({ removals }, `${waiting === null ? 'Retention' : 'New retention'} rules will remove samples`)
 
     this.#findings = { removals, warnings }
-    const hasNotice = waiting !== null || warnings.length > 0
+    const hasNotice = isDelayed || warnings.length > 0
     this.#dueMs = clock.monotonicMs() + (hasNotice ? measureEveryMs.withNotice : measureEveryMs.otherwise)
     this.#show()
   }
@@ -93,15 +110,22 @@ export class RetentionNotices {
 
   /** Tenants see the texts too, so selectors and sizes are only in the details. */
   #wanted(): Notice[] {
-    const { waiting = null, holds = [] } = this.#deps.status() ?? {}
+    const { waiting = null, arrivals = [], isDelayPaused = false, holds = [] } = this.#deps.status() ?? {}
     const { removals, warnings } = this.#findings
     const lasting = holds.filter(({ reason }) => reason !== 'busy')
     const notices: Notice[] = []
 
-    // The delay pauses while the members differ, so its end is unknown
-    if (waiting !== null && !holds.some(({ reason }) => reason === 'members')) {
+    // While the delay pauses, its end is unknown, and a hold says why
+    if (waiting !== null && !isDelayPaused) {
       const text = `New retention rules take effect on ${printTime(waiting.untilMs)}, and then remove samples for good.`
       notices.push({ text, details: removals, manual: manualTopics.retentionDelay })
+    }
+    if (arrivals.length > 0 && !isDelayPaused) {
+      const text =
+        `Retention rules apply to newly added samples from ${printTime(arrivals[0]!.untilMs)} on, ` +
+        'and then remove those that are too old for good.'
+      const ranges = arrivals.map((one) => `the samples from ${printRange(one)} stay until ${printTime(one.untilMs)}`)
+      notices.push({ text, details: [...ranges, ...removals], manual: manualTopics.retentionArrivals })
     }
     if (lasting.length > 0)
       notices.push({ text: heldText, details: lasting.map(({ why }) => why), manual: manualTopics.retentionHeld })
@@ -119,6 +143,10 @@ function removalsOf(rules: StorageData['rules']): string[] {
       `${next.series} series from before ${printTime(next.untilMs)} go on ${printTime(next.atMs)}`
     )
   })
+}
+
+function printRange({ startMs, endMs }: RetentionArrival): string {
+  return `${printTime(startMs)} to ${printTime(endMs)}`
 }
 
 function printTime(ms: number): string {

@@ -45,7 +45,13 @@ import { warnOfEarlierDeletions } from '../../storage/data-directory/older-delet
 import { StoredSeries } from '../../storage/retention/usage/stored-series.ts'
 import { Maintenance, type Shipping } from '../../storage/retention/maintenance.ts'
 import { RewriteDriver } from '../../storage/retention/rewrite-driver.ts'
-import { RuleRetention, withRuleTimes } from '../../storage/retention/rules/rule-retention.ts'
+import { delayRecordPath } from '../../storage/retention/rules/delay.ts'
+import type { WorkerSetup } from '../../storage/shards/shared/worker-protocol.ts'
+import {
+  RuleRetention,
+  withRuleTimes,
+  type RuleRetentionDependencies,
+} from '../../storage/retention/rules/rule-retention.ts'
 import { layoutVersion, refuseNewerFormats } from '../../storage/data-directory/newer-formats.ts'
 import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import { recoverSnapshots } from '../../storage/data-directory/older-snapshots.ts'
@@ -77,6 +83,8 @@ export type StorageDependencies = Readonly<{
   collectGarbage?: CollectGarbage
   /** Measures how far the process is below its memory limit; negative above it. */
   freeBytes?: () => number
+  /** Reads a file of retention rules as it is now. */
+  readRules?: RuleRetentionDependencies['readRules']
   /** Set if this node is in a hive. */
   hive?: HivePart
   /** Replaces the storage workers' program: a simulation runs it in the same thread, with its own disk and clock. */
@@ -258,7 +266,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const conversion = new DenseConversion({ ...common, layout: running })
     // An older release must not join a hive that was founded on dense blocks
     if (running.isDense) void conversion.lockOutOlderReleases()
-    const rules = new RuleRetention(common, options)
+    const rules = new RuleRetention({ ...common, readRules: deps.readRules }, options)
     const parts = { appender: openAppender, logFiles, log: retained ?? undefined, conversion, rules }
     const maintenance = new Maintenance({ ...common, ...parts })
     const holders =
@@ -476,6 +484,7 @@ function newWorkers(
       shardsTotal: layout.shards,
       hive: layout.hive,
       salt: layout.salt,
+      ruleDelay: ruleDelayAtStart(options, deps.disk),
       samplesPerChunk: options.samplesPerChunk,
       chunkRangeMs: options.chunkRangeMs,
       forgetsChunks: options.forgetsChunks ?? false,
@@ -495,6 +504,11 @@ function newWorkers(
     ...hooks,
     ...(hive !== undefined && { held: hive.held, others: hive.recovery }),
   })
+}
+
+function ruleDelayAtStart({ retentionRules, dataDirectory }: StorageOptions, disk: Disk): WorkerSetup['ruleDelay'] {
+  if (retentionRules === undefined) return undefined
+  return disk.exists(delayRecordPath(dataDirectory)) ? 'continues' : 'begins'
 }
 
 function newAppender(

@@ -29,7 +29,7 @@ import { printProblem } from '../../core/schema/problem.ts'
 import type { ConversionStatus } from '../../storage/retention/dense-conversion.ts'
 import { measureDirectory } from '../../storage/retention/usage/directory-usage.ts'
 import { forecast, type ForecastFacts } from '../../storage/retention/usage/forecast.ts'
-import { idleRuleWarnings } from '../../storage/retention/usage/idle-rules.ts'
+import { idleRuleWarnings, silentRuleWarnings, type IdleRuleSources } from '../../storage/retention/usage/idle-rules.ts'
 import type { RetentionPolicy } from '../../storage/retention/usage/lifetimes.ts'
 import { coarsened, periodsOf } from '../../storage/retention/usage/periods.ts'
 import { previewRules } from '../../storage/retention/usage/rule-preview.ts'
@@ -53,7 +53,7 @@ export type UsageDependencies = Readonly<{
   fileWarnings: () => readonly string[]
   /** Warns of retention rules that are shorter than the windows of recording and alerting rules. */
   windowWarnings: (rules: readonly RetentionRule[]) => readonly string[]
-  hasSeries: (matchers: readonly Matcher[], signal: Cancellation) => Promise<boolean>
+  hasSeries: (matchers: readonly Matcher[], signal: Cancellation, sinceMs?: number) => Promise<boolean>
 }>
 
 type Measurement = Pick<WorkerUsage, 'blocks' | 'headFromMs'> &
@@ -179,24 +179,33 @@ export class UsageReports {
     const status = storage.retentionRules.status()
     const isNew = rulesKey(rules) !== rulesKey(sets.at(-1)!)
     // Nobody knows when a hold of all blocks ends, so the forecast must not count on the rules
-    const isHeld = !isNew && status?.holds.some(({ blocks }) => blocks === null) === true
-    const delayEndMs = isNew ? clock.nowMs() + delayMs : (status?.waiting?.untilMs ?? -Infinity)
+    const isHeld = !isNew && status?.holds.some(({ reason, blocks }) => blocks === null && reason !== 'file') === true
+    // Each edit begins the delays again
+    const endOf = (untilMs: number | undefined): number => {
+      if (isNew) return clock.nowMs() + delayMs
+      if (isHeld) return Infinity
+      if (untilMs === undefined) return -Infinity
+      return status?.isDelayPaused === true ? Infinity : untilMs
+    }
     return {
       generalMs: storage.settings.blocks.retentionMs,
       rules,
       earlier: isHeld ? [[]] : sets,
-      delayEndMs: isHeld ? Infinity : delayEndMs,
+      delayEndMs: endOf(status?.waiting?.untilMs),
+      arrivals: (status?.arrivals ?? []).map((arrival) => ({ ...arrival, untilMs: endOf(arrival.untilMs) })),
       blockLengthsFor: (generalMs) => blockRanges(storage.chunkRangeMs, maxBlockMs(generalMs)),
     }
   }
 
-  async #warnings({ policy: { rules }, stored }: ForecastFacts, signal: Cancellation): Promise<string[]> {
+  async #warnings(facts: ForecastFacts, signal: Cancellation): Promise<string[]> {
     const { windowWarnings, hasSeries } = this.#deps
-    const idle = await idleRuleWarnings(rules, stored, {
+    const { rules } = facts.policy
+    const sources: IdleRuleSources = {
       measure: (others) => this.#storedBy(others),
-      hasSeries: (matchers) => hasSeries(matchers, signal),
-    })
-    return [...idle, ...windowWarnings(rules)]
+      hasSeries: (matchers, sinceMs) => hasSeries(matchers, signal, sinceMs),
+    }
+    const idle = await idleRuleWarnings(rules, facts.stored, sources)
+    return [...idle, ...(await silentRuleWarnings(rules, facts, sources)), ...windowWarnings(rules)]
   }
 
   #storedBy(rules: readonly RetentionRule[], signal?: Cancellation): Promise<StoredGroups> {

@@ -198,6 +198,7 @@ export class Maintenance {
       newestMs: Math.min(clock.nowMs(), largest(this.#blocks.map(({ meta }) => meta.maxTime))),
       isClockDoubted: this.#isRetentionPaused || this.#isClockDoubted,
       uncopied,
+      hasArrivals: responses.some(({ hasArrivals }) => hasArrivals),
     })
     conversion.start()
     await this.#cutStaleSeries(settings, responses)

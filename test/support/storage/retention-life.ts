@@ -23,7 +23,7 @@ function timeMsOf(times: Times, name: string) {
   return found === undefined ? Infinity : parseDuration(found[1]).ms
 }
 
-/** Returns the broken promises, and how many samples the rules have removed. */
+/** Returns the broken promises, how many samples the rules have removed, and at how many times of imports. */
 export async function liveWithRules(seed: number, days: number) {
   const rng = seededRng(seed)
   const pick = (list) => list[rng.below(list.length)]
@@ -47,6 +47,9 @@ export async function liveWithRules(seed: number, days: number) {
   }
   const disk = simulatedDisk(rng.fork())
   const world = new StorageWorld(disk, 1_700_006_400_000, options)
+  /** The file of rules is missing until this time. */
+  let missingUntilMs = -Infinity
+  world.readRules = () => (now() < missingUntilMs ? null : options.retentionRules)
   const now = () => world.clock.nowMs()
   const model = new StorageModel()
   let storage = await world.open()
@@ -60,11 +63,15 @@ export async function liveWithRules(seed: number, days: number) {
   /** By series: the samples before this time may be gone. */
   const mayGoMs = new Map(names.map((name) => [name, -Infinity]))
   const excuse = (ms: number) => (dueMs = Math.max(dueMs, now() + ms))
+  /** Each has the times of its samples, for how long its notice has been shown, and when no excuse is left. */
+  const arrivals: { times: Set<number>; startMs: number; endMs: number; announcedMs: number; dueMs: number }[] = []
+  const arrivalOf = (time: number) => arrivals.find(({ times }) => times.has(time))
   const problems: string[] = []
   const removed = new Set<string>()
+  const removedArrivals = new Set<number>()
 
   function advanceModel() {
-    if (now() - editedMs >= delayMs) required = [times]
+    if (now() - editedMs >= delayMs && now() >= missingUntilMs) required = [times]
     for (const name of names) {
       const keptMs = Math.max(...required.map((one) => timeMsOf(one, name)))
       mayGoMs.set(name, Math.max(mayGoMs.get(name), now() - keptMs))
@@ -81,14 +88,48 @@ export async function liveWithRules(seed: number, days: number) {
     for (let i = 0; i < 40 && disk.operations < world.stopAt; i++) await world.clock.advance(250)
   }
 
+  function postpone(ms: number) {
+    if (now() < dueMs) dueMs += ms
+    for (const arrival of arrivals) if (now() < arrival.dueMs) arrival.dueMs += ms
+  }
+
+  function arrive(blocks: number) {
+    const endMs = now() - dayMs - rng.below(dayMs)
+    const all = Array.from({ length: 20 }, (_, i) => endMs - (20 - i) * dayMs)
+    for (const part of Map.groupBy(all, (_, i) => Math.floor((i * blocks) / all.length)).values()) {
+      const rows = names.map((name) => ({
+        labels: { __name__: name, job: 'test' },
+        samples: part.map((time) => [time, StorageModel.value(name, time)]),
+        perChunk: 7,
+      }))
+      writeBlock(disk, '/data', rows, { ulid: ulidFrom(part[0], 'backfill') })
+    }
+    disk.syncDirectory('/data')
+    for (const name of names) for (const time of all) model.series.get(name).set(time, 'kept')
+    const dueMs = Math.max(now(), missingUntilMs) + 1.1 * delayMs + 3 * tickMs
+    arrivals.push({ times: new Set(all), startMs: all[0], endMs: all.at(-1), announcedMs: 0, dueMs })
+  }
+
+  /** Counts a tick for each arrival of which the status tells, or from which no rule would remove anything. */
+  function countAnnouncements() {
+    const { arrivals: announced, waiting, isDelayPaused } = storage.retentionRules.status()
+    if (isDelayPaused) return
+    for (const arrival of arrivals) {
+      const isShown = announced.some(({ startMs, endMs }) => startMs <= arrival.startMs && endMs >= arrival.endMs)
+      if (isShown || waiting !== null || Object.keys(times).length === 0) arrival.announcedMs += tickMs
+    }
+  }
+
   const events = {
     async edit() {
       advanceModel()
-      const next = drawRules()
-      if (JSON.stringify(next) === JSON.stringify(times)) return
-      required.push((times = next))
+      const next = rng.chance(0.3) ? required[0] : drawRules()
+      if (JSON.stringify(next) === JSON.stringify(times) || now() < missingUntilMs) return
+      const isCancelled = JSON.stringify(next) === JSON.stringify(required[0])
+      times = next
+      required = isCancelled || Object.keys(next).length === 0 ? [next] : [...required, next]
       editedMs = now()
-      excuse(delayMs + tickMs)
+      excuse(1.1 * delayMs + 2 * tickMs)
       options.retentionRules = rulesOf(times, '2d')
       await world.run(storage.configure(options))
     },
@@ -103,16 +144,16 @@ export async function liveWithRules(seed: number, days: number) {
       await model.delete(world, storage, pick(names), startMs, Math.min(now(), startMs + dayMs))
     },
     /** One long block, as a Prometheus leaves it. */
-    async backfill() {
-      const endMs = now() - dayMs - rng.below(dayMs)
-      const all = Array.from({ length: 20 }, (_, i) => endMs - (20 - i) * dayMs)
-      const rows = names.map((name) => ({
-        labels: { __name__: name, job: 'test' },
-        samples: all.map((time) => [time, StorageModel.value(name, time)]),
-        perChunk: 7,
-      }))
-      writeBlock(disk, '/data', rows, { ulid: ulidFrom(endMs, 'backfill') })
-      for (const name of names) for (const time of all) model.series.get(name).set(time, 'kept')
+    backfill: () => arrive(1),
+    /** Several blocks that are merged, and overlap those of earlier imports. */
+    import: () => arrive(5),
+    /** The delays pause for a day. */
+    missingFile() {
+      advanceModel()
+      if (now() < missingUntilMs) return
+      missingUntilMs = now() + dayMs
+      editedMs += dayMs
+      postpone(dayMs + 2 * tickMs)
     },
     async crash() {
       world.stopAfter(rng.below(60))
@@ -121,7 +162,7 @@ export async function liveWithRules(seed: number, days: number) {
       world.crash()
       await reopen()
       // The time since the last record of the delay is lost
-      if (now() < dueMs) dueMs += tickMs
+      postpone(tickMs)
     },
     async fullDisk() {
       disk.setFree(rng.below(1_000))
@@ -143,7 +184,9 @@ export async function liveWithRules(seed: number, days: number) {
     edit: 0.02,
     late: 0.03,
     deletion: 0.02,
-    backfill: 0.01,
+    backfill: 0.03,
+    import: 0.03,
+    missingFile: 0.01,
     crash: 0.05,
     fullDisk: 0.05,
     restore: 0.005,
@@ -160,6 +203,9 @@ export async function liveWithRules(seed: number, days: number) {
         if (value !== undefined && value !== StorageModel.value(name, time)) problems.push(`${about} has changed`)
         if (value !== undefined || state !== 'kept') continue
         if (time >= mayGoMs.get(name)) problems.push(`${about} is missing`)
+        const { announcedMs = Infinity } = arrivalOf(time) ?? {}
+        if (announcedMs < delayMs) problems.push(`${about} is missing after a notice of ${announcedMs / hourMs} hours`)
+        if (announcedMs < Infinity) removedArrivals.add(time)
         removed.add(`${name} ${time}`)
       }
     }
@@ -167,7 +213,7 @@ export async function liveWithRules(seed: number, days: number) {
     if (now() < dueMs) return
     for (const [series, stored] of timesInBlocks(disk)) {
       const timeMs = timeMsOf(times, /"(\w+)"/.exec(series)[1])
-      const ageMs = now() - Math.min(...stored)
+      const ageMs = now() - Math.min(...stored.filter((time) => now() >= (arrivalOf(time)?.dueMs ?? 0)))
       if (ageMs > timeMs + Math.max(timeMs / 4, dayMs)) problems.push(`${series} stays for ${ageMs / dayMs} days`)
     }
   }
@@ -178,6 +224,7 @@ export async function liveWithRules(seed: number, days: number) {
     for (const [event, chance] of Object.entries(chances)) if (rng.chance(chance)) await events[event]()
     await maintain()
     if (tick % 3 === 0) await check()
+    countAnnouncements()
   }
-  return { problems: problems.slice(0, 5), removed: removed.size }
+  return { problems: problems.slice(0, 5), removed: removed.size, removedArrivals: removedArrivals.size }
 }

@@ -4,7 +4,7 @@ import { silentLogger, type Logger } from '../../../src/core/base/logger.ts'
 import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import type { WorkerSetup } from '../../../src/storage/shards/shared/worker-protocol.ts'
 import type { WorldOptions } from '../../../src/simulation/small-storage.ts'
-import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
+import { openStorage, type Storage, type StorageDependencies } from '../../../src/server/storage/storage.ts'
 import { resizeWorkers } from '../../../src/storage/shards/main/worker-resize.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedCompute } from '../../../src/core/ports/simulated/compute.ts'
@@ -31,6 +31,8 @@ export class StorageWorld {
   infos: string[] = []
   clock: SimulatedClock
   stopAt = Infinity
+  /** What the file of retention rules says. To be set before `open`. */
+  readRules: StorageDependencies['readRules']
 
   constructor(disk: SimulatedDisk, startMs: number, options: WorldOptions) {
     this.disk = disk
@@ -94,6 +96,7 @@ export class StorageWorld {
           random,
           compute: options.compute ?? simulatedCompute(options.workers),
           logger,
+          readRules: this.readRules,
           workerProgram: (port, setup) => startWorker(port, setup as WorkerSetup, { disk, clock, random }),
         },
       ),

@@ -43,6 +43,8 @@ const format: StateFormat<DelayRecord> = {
   shape: object({ hive: text, current: ruleSet, earlier: list(ruleSet), waitedMs: count }),
 }
 
+export const delayRecordPath = (dataDirectory: string): string => `${dataDirectory}/promhive/retention-rules.json`
+
 export class RuleDelay {
   readonly #deps: RuleDelayDependencies
   readonly #path: string
@@ -53,7 +55,7 @@ export class RuleDelay {
 
   constructor(deps: RuleDelayDependencies) {
     this.#deps = deps
-    this.#path = `${deps.dataDirectory}/promhive/retention-rules.json`
+    this.#path = delayRecordPath(deps.dataDirectory)
     this.#record = this.#read() ?? { hive: deps.hive, current: [], earlier: [], waitedMs: 0 }
   }
 
@@ -64,6 +66,15 @@ export class RuleDelay {
 
   get isWaiting(): boolean {
     return this.#record.earlier.length > 0
+  }
+
+  /** Whether the waiting rules are those that were in force before the change. */
+  get isCancelled(): boolean {
+    return this.isWaiting && rulesKey(this.#record.earlier[0]!) === rulesKey(this.#record.current)
+  }
+
+  get isPaused(): boolean {
+    return this.#countedMs === null
   }
 
   remainingMs(delayMs: number): number {
@@ -83,13 +94,14 @@ export class RuleDelay {
     return true
   }
 
-  /** Counts the time since the last call, unless the delay has paused since. */
-  count(): void {
+  /** Counts the time since the last call, unless the delay has paused since, and returns that time. */
+  count(): number {
     const nowMs = this.#deps.clock.monotonicMs()
     const passedMs = Math.floor(nowMs - (this.#countedMs ?? nowMs))
     this.#countedMs = nowMs
     if (this.isWaiting && passedMs > 0) this.#change({ waitedMs: this.#record.waitedMs + passedMs })
     else if (!this.#isSaved) this.#change({})
+    return passedMs
   }
 
   pause(): void {

@@ -1,25 +1,37 @@
-// Applies retention rules (--storage.retention.file) on one node: decides whether they may act, and gives the storage
-// workers their cutoffs. docs/internals/retention-rules.md has the whole mechanism.
+// Applies retention rules (--storage.retention.file) on one node: decides whether they may act, counts the delays of new
+// rules and of blocks that have arrived, and gives the storage workers their cutoffs.
+// docs/internals/retention-rules.md has the whole mechanism.
 //
 //   all members have the rules ─▶ their delay has passed ─▶ the clock is trusted ─▶ cutoffs ─▶ block-expiry.ts
+import type { StatedRules } from '../../../../protocols/bus/cluster-table.ts'
 import type { RetentionHold, RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
-import { noRetentionRules, type RetentionRule, type RetentionRules } from '../../../core/model/retention-rules.ts'
+import {
+  noRetentionRules,
+  rulesKey,
+  type RetentionRule,
+  type RetentionRules,
+} from '../../../core/model/retention-rules.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { StorageWorkers } from '../../shards/main/workers.ts'
 import type { BlockOptions } from '../../shards/shared/worker-protocol.ts'
 import { cutoffStepMs } from '../../tsdb/compact/plan.ts'
+import { ArrivalDelay } from './arrival-delay.ts'
 import { BlockExpiry, type BlockExpiryDependencies } from './block-expiry.ts'
 import { RuleDelay } from './delay.ts'
 
 /** What the members of a hive know of each other's rules. */
 export interface RuleAgreement {
-  publish(rules: RetentionRules, state: Readonly<{ isInForce: boolean }>): void
+  publish(rules: RetentionRules, state: Omit<StatedRules, 'digest'>): void
   /** Why the published rules must not act; null if all members have them. */
   obstacle(): string | null
   /** Whether their delay has passed on another live member. */
   isInForce(): boolean
+  /** Whether all other members have returned to them too, or have them in force. */
+  isCancelled(): boolean
+  /** The names of the other members whose file differs from their rules. */
+  pausingNodes(): string[]
   /** Throws UNAVAILABLE. */
   refresh(): Promise<void>
 }
@@ -37,6 +49,8 @@ export type RetentionRound = Readonly<{
   isClockDoubted: boolean
   /** The blocks from which copies for another program have yet to be written. */
   uncopied: ReadonlySet<string>
+  /** Whether blocks wait for the delay, because they have arrived from elsewhere. */
+  hasArrivals: boolean
 }>
 
 export type RuleRetentionDependencies = Omit<BlockExpiryDependencies, 'workers' | 'disagreement'> &
@@ -45,6 +59,8 @@ export type RuleRetentionDependencies = Omit<BlockExpiryDependencies, 'workers' 
     clock: Clock
     workers: Pick<StorageWorkers, 'requestAll' | 'setBlockOptions'>
     hive: Readonly<{ id: string; retentionRules: RuleAgreement }> | undefined
+    /** What a file of rules says now; null if it is missing or invalid. By default, files count as unchanged. */
+    readRules?: ((file: string) => RetentionRules | null) | undefined
   }>
 
 const clockHold = 'the clock has jumped ahead, or differs from the clocks of the hive'
@@ -52,21 +68,26 @@ const clockHold = 'the clock has jumped ahead, or differs from the clocks of the
 export class RuleRetention {
   readonly #deps: RuleRetentionDependencies
   readonly #delay: RuleDelay
+  readonly #arrivals: ArrivalDelay
   readonly #expiry: BlockExpiry
   #settings: RuleSettings
   /** Null until the general retention has run. */
   #round: RetentionRound | null = null
   /** What keeps the rules from acting at all. */
   #hold: RetentionHold | null = null
-  /** Those that the workers have been sent. */
-  #cutoffs: Cutoffs | null = null
+  /** Why a running delay pauses although the members have the same rules; null if none does. */
+  #fileProblem: string | null = null
+  /** What the workers have been sent, as JSON. */
+  #sent: string
 
   /** @param settings those with which the workers were started. */
   constructor(deps: RuleRetentionDependencies, settings: RuleSettings) {
     this.#deps = deps
     this.#settings = settings
     this.#delay = new RuleDelay({ ...deps, dataDirectory: deps.options.dataDirectory, hive: deps.hive?.id ?? '' })
+    this.#arrivals = new ArrivalDelay(deps)
     this.#expiry = new BlockExpiry({ ...deps, disagreement: () => this.#disagreement() })
+    this.#sent = JSON.stringify(this.#blockOptions())
     this.#adopt()
   }
 
@@ -79,13 +100,18 @@ export class RuleRetention {
     const { rules, delayMs, file } = retentionRules
     const { isWaiting, sets } = this.#delay
     const { holds, ...progress } = this.#expiry.status()
+    const arrivals = this.#arrivals.status(retentionRules, this.#settings.blocks.retentionMs)
+    const why = isWaiting || arrivals.length > 0 ? this.#fileProblem : null
+    const fileHolds = why === null ? [] : [{ reason: 'file', why, blocks: null } as const]
     return {
       file,
       inForce: dataOf(isWaiting ? sets[0]! : rules),
       waiting: isWaiting
         ? { rules: dataOf(rules), untilMs: Math.round(this.#deps.clock.nowMs() + this.#delay.remainingMs(delayMs)) }
         : null,
-      holds: this.#hold === null ? holds : [this.#hold],
+      arrivals,
+      isDelayPaused: this.#delay.isPaused,
+      holds: [...(this.#hold === null ? holds : [this.#hold]), ...fileHolds],
       ...progress,
     }
   }
@@ -99,16 +125,19 @@ export class RuleRetention {
   async configure(settings: RuleSettings): Promise<void> {
     this.#settings = settings
     this.#adopt()
-    await this.#send(this.#currentCutoffs())
+    await this.#send(this.#blockOptions())
   }
 
   /** To be called after each run of the general retention. The blocks are rewritten in the background. */
   async run(round: RetentionRound): Promise<void> {
     this.#round = round
     this.#advance()
-    const cutoffs = this.#currentCutoffs()
-    if (JSON.stringify(cutoffs) !== JSON.stringify(this.#cutoffs)) await this.#send(cutoffs)
-    if (cutoffs !== null) this.#expiry.start(round.uncopied)
+    if (round.hasArrivals || this.#settings.retentionRules !== undefined)
+      await this.#arrivals.run(this.#delay.isPaused ? null : this.#rules)
+
+    const options = this.#blockOptions()
+    if (JSON.stringify(options) !== this.#sent) await this.#send(options)
+    if (options.cutoffs !== null) this.#expiry.start(round.uncopied)
   }
 
   get #rules(): RetentionRules {
@@ -117,7 +146,7 @@ export class RuleRetention {
 
   #adopt(): void {
     const { rules, delayMs } = this.#rules
-    if (this.#delay.adopt(rules) && this.#delay.isWaiting && delayMs > 0)
+    if (this.#delay.adopt(rules) && this.#delay.isWaiting && !this.#delay.isCancelled && delayMs > 0)
       this.#deps.logger.warn(
         { rules: rules.length, delay: printDuration(delayMs) },
         'The retention rules have changed: until their delay ends, they remove only what the earlier ones did',
@@ -129,26 +158,73 @@ export class RuleRetention {
   #advance(): void {
     const { logger, hive } = this.#deps
     const agreement = hive?.retentionRules
-    const { rules, delayMs } = this.#rules
-    agreement?.publish(this.#rules, { isInForce: !this.#delay.isWaiting })
-    const obstacle = rules.length === 0 ? null : (agreement?.obstacle() ?? null)
+    const { rules } = this.#rules
+    const ownProblem = this.#ownFileProblem()
+    const publish = (): void =>
+      agreement?.publish(this.#rules, {
+        isInForce: !this.#delay.isWaiting,
+        isCancelled: this.#delay.isCancelled || undefined,
+        hasOtherFile: ownProblem !== null || undefined,
+      })
+    publish()
 
-    if (obstacle === null) this.#delay.count()
-    else this.#delay.pause()
-    // A node that joins takes over the hive's delay. Otherwise its replicas would differ from the others for that long
-    const hasPassed = this.#delay.remainingMs(delayMs) === 0 || agreement?.isInForce() === true
-    if (obstacle === null && this.#delay.isWaiting && hasPassed) {
-      this.#delay.end()
-      agreement?.publish(this.#rules, { isInForce: true })
-      logger.info({ rules: rules.length }, 'The delay of the retention rules has ended: they are in force')
+    // A node without rules must not end the delay of its imports while other members have rules
+    const obstacle = agreement?.obstacle() ?? null
+    const fileProblem = ownProblem ?? othersFileProblem(agreement?.pausingNodes() ?? [])
+    this.#showFileProblem(this.#delay.isWaiting || this.#round?.hasArrivals === true ? fileProblem : null)
+
+    if (obstacle !== null || fileProblem !== null) this.#delay.pause()
+    else {
+      this.#arrivals.pass(this.#delay.count())
+      if (this.#endDelayIfDue()) publish()
     }
 
     const before = this.#hold
-    const isClockDoubted = rules.length > 0 && this.#round?.isClockDoubted === true
-    if (obstacle !== null) this.#hold = { reason: 'members', why: obstacle, blocks: null }
-    else this.#hold = isClockDoubted ? { reason: 'clock', why: clockHold, blocks: null } : null
+    if (rules.length === 0) this.#hold = null
+    else if (obstacle !== null) this.#hold = { reason: 'members', why: obstacle, blocks: null }
+    else this.#hold = this.#round?.isClockDoubted === true ? { reason: 'clock', why: clockHold, blocks: null } : null
     if (this.#hold !== null && this.#hold.why !== before?.why)
       logger.warn({ reason: this.#hold.reason, why: this.#hold.why }, 'Retention rules remove nothing for now')
+  }
+
+  #showFileProblem(why: string | null): void {
+    if (why !== null && why !== this.#fileProblem)
+      this.#deps.logger.warn({ why }, 'The delay of retention rules pauses')
+    this.#fileProblem = why
+  }
+
+  /** Returns whether it has ended the delay. */
+  #endDelayIfDue(): boolean {
+    const { logger, hive } = this.#deps
+    const agreement = hive?.retentionRules
+    const { rules, delayMs } = this.#rules
+    if (!this.#delay.isWaiting) return false
+
+    // A node that was down may not know that the other rules have come into force meanwhile
+    const isCancelled = this.#delay.isCancelled && (agreement?.isCancelled() ?? true)
+    // A node that joins takes over the hive's delay. Otherwise its replicas would differ from the others for that long
+    const hasPassed = this.#delay.remainingMs(delayMs) === 0 || agreement?.isInForce() === true
+    if (!isCancelled && !hasPassed) return false
+
+    const message = this.#delay.isCancelled
+      ? 'The change of the retention rules is cancelled: the earlier ones stay in force'
+      : 'The delay of the retention rules has ended: they are in force'
+    this.#delay.end()
+    logger.info({ rules: rules.length }, message)
+    return true
+  }
+
+  /** An operator who has deleted or corrected the file wants no removal, even if the reload has failed or is forgotten. */
+  #ownFileProblem(): string | null {
+    const { readRules } = this.#deps
+    const loaded = this.#settings.retentionRules
+    if (readRules === undefined || loaded === undefined || loaded.rules.length === 0) return null
+
+    const found = readRules(loaded.file)
+    if (found === null)
+      return `${loaded.file} is missing or invalid. Correct it, or write "rules: []" to cancel the rules, and reload`
+    const isSame = rulesKey(found.rules) === rulesKey(loaded.rules) && found.delayMs === loaded.delayMs
+    return isSame ? null : `${loaded.file} differs from the loaded rules. Reload, and check that the reload succeeds`
   }
 
   /** Null if the rules do not act. */
@@ -166,10 +242,15 @@ export class RuleRetention {
     return this.#delay.sets.map((rules) => rules.map(cutoffOf))
   }
 
-  #send(cutoffs: Cutoffs | null): Promise<void> {
-    this.#cutoffs = cutoffs
-    if (cutoffs === null) this.#expiry.forget()
-    return this.#deps.workers.setBlockOptions({ ...withRuleTimes(this.#settings), cutoffs })
+  #blockOptions(): BlockOptions {
+    const cutoffs = this.#currentCutoffs()
+    return { ...withRuleTimes(this.#settings), cutoffs, settledForeignBlocks: this.#arrivals.settledForeignBlocks }
+  }
+
+  #send(options: BlockOptions): Promise<void> {
+    this.#sent = JSON.stringify(options)
+    if (options.cutoffs === null) this.#expiry.forget()
+    return this.#deps.workers.setBlockOptions(options)
   }
 
   async #disagreement(): Promise<string | null> {
@@ -177,6 +258,11 @@ export class RuleRetention {
     await agreement?.refresh()
     return agreement?.obstacle() ?? null
   }
+}
+
+function othersFileProblem(nodes: readonly string[]): string | null {
+  if (nodes.length === 0) return null
+  return `the file of rules is missing or changed on these nodes: ${nodes.join(', ')}. Correct it there, and reload`
 }
 
 /** The options of blocks for workers that have no cutoffs yet. */

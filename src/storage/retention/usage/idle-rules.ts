@@ -1,14 +1,18 @@
-// Warns of retention rules without series. A mistyped selector leaves its series to a later rule, often a shorter one.
+// Warns of retention rules without series, or without new samples. A mistyped selector, or a renamed job or metric,
+// leaves the series to a later rule, often a shorter one.
 import type { Matcher } from '../../../core/model/matcher.ts'
-import { selectsAllOf, type RetentionRule } from '../../../core/model/retention-rules.ts'
+import { longRules, selectsAllOf, type RetentionRule } from '../../../core/model/retention-rules.ts'
 import type { StoredGroups } from '../../tsdb/sampling/stored-groups.ts'
 
 export type IdleRuleSources = Readonly<{
   /** Groups the series of this disk by other rules. */
   measure: (rules: readonly RetentionRule[]) => Promise<StoredGroups>
   /** Asks all blocks and all nodes, because a measurement may read only some of them. */
-  hasSeries: (matchers: readonly Matcher[]) => Promise<boolean>
+  hasSeries: (matchers: readonly Matcher[], sinceMs?: number) => Promise<boolean>
 }>
+
+/** Longer than the pauses of a daily job. */
+const silenceMs = 36 * 3_600_000
 
 /** @param stored grouped by these rules. */
 export async function idleRuleWarnings(
@@ -27,6 +31,25 @@ export async function idleRuleWarnings(
   for (const [i, { match, matchers }] of idle.entries()) {
     if (withoutOthers.totals.has(i)) warnings.push(`the rule for ${match} finds only series that earlier rules match`)
     else if (!(await hasSeries(matchers))) warnings.push(`the rule for ${match} matches no series`)
+  }
+  return warnings
+}
+
+/** Old blocks keep such a rule from being idle for as long as its time. @param stored grouped by these rules. */
+export async function silentRuleWarnings(
+  rules: readonly RetentionRule[],
+  { stored, nowMs }: Readonly<{ stored: StoredGroups; nowMs: number }>,
+  { hasSeries }: Pick<IdleRuleSources, 'hasSeries'>,
+): Promise<string[]> {
+  // No rule gets samples before the first scrape on a restored directory
+  if (stored.head.size === 0) return []
+
+  const warnings: string[] = []
+  for (const rule of longRules(rules)) {
+    if (stored.totals.has(rules.indexOf(rule)) && !(await hasSeries(rule.matchers, nowMs - silenceMs)))
+      warnings.push(
+        `the rule for ${rule.match} gets no new samples: if its series were renamed, a shorter rule now removes them`,
+      )
   }
   return warnings
 }

@@ -1,4 +1,5 @@
 // How long each group of series stays on the disk: one group for each retention rule, and one for all other series.
+import type { RetentionArrival } from '../../../../protocols/http/retention-rules.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { matchersKey } from '../../../core/model/matcher.ts'
 import { selectsAllOf, type RetentionRule } from '../../../core/model/retention-rules.ts'
@@ -12,6 +13,8 @@ export type RetentionPolicy = Readonly<{
   earlier: readonly (readonly RetentionRule[])[]
   /** Infinity if the rules are held for an unknown time. */
   delayEndMs: number
+  /** Samples that the rules leave alone for a delay of their own. Default: none. */
+  arrivals?: readonly RetentionArrival[]
   /** The lengths to which blocks are merged under a general retention, the shortest first. */
   blockLengthsFor: (generalMs: number) => readonly number[]
 }>

@@ -44,7 +44,10 @@ function nextRemoval({ stored, policy, nowMs }: ForecastFacts, lifetime: Lifetim
   // Times count back from the end of the newest block, which is written half of its length after that end
   const windowMs = policy.blockLengthsFor(policy.generalMs)[0]!
   const dueMs = Math.ceil((firstEndMs + timeMs) / windowMs) * windowMs + windowMs / 2
-  const atMs = Math.max(nowMs, fromMs, dueMs)
+  const delayed = (isByRule ? (policy.arrivals ?? []) : []).find(
+    ({ startMs, endMs }) => startMs < firstEndMs && total.oldestMs <= endMs,
+  )
+  const atMs = Math.max(nowMs, fromMs, dueMs, delayed?.untilMs ?? -Infinity)
   if (!Number.isFinite(atMs)) return null
   const expiredMs = Math.floor((atMs - windowMs / 2) / windowMs) * windowMs - timeMs
   const untilMs = isByRule ? stepAfter(expiredMs) - stepMs : expiredMs

@@ -26,6 +26,22 @@ export type StoredLoss = Omit<Loss, 'shard' | 'isCovered'> &
  */
 export type LedgerEntry = BatchDeletion & Readonly<{ offset: number }>
 
+/** Blocks that have come from elsewhere at about the same time, and wait for the delay of retention rules. */
+export type BlockArrival = TimeSpan &
+  Readonly<{
+    /** One source of each block. */
+    sources: readonly string[]
+    /** The digest of the rules of which its notice has told, and for how long. Null until the notice is shown. */
+    announced: Readonly<{ rules: string; waitedMs: number }> | null
+    /** The part of the delay that has passed since its first block. */
+    ageMs: number
+    /** Whether further blocks may join it, which begins its delay again. */
+    isOpen: boolean
+  }>
+
+/** Says that the notice of these rules has been shown for another `passedMs`. `rules` is their digest. */
+export type Announcement = Readonly<{ rules: string; delayMs: number; passedMs: number }>
+
 export type Manifest = Readonly<{
   /** Empty outside a hive, where operators may remove blocks by hand. */
   blocks: readonly ListedBlock[]
@@ -43,6 +59,10 @@ export type Manifest = Readonly<{
   expiredMs: number
   /** The last cutoffs by which retention rules have removed samples of a hive's replica. */
   cutoffs?: Cutoffs
+  /** Oldest first. See ../worker/block-arrivals.ts. */
+  arrivals?: readonly BlockArrival[]
+  /** The names of the blocks that a single server with a file of retention rules has seen. */
+  knownBlocks?: readonly string[] | undefined
 }>
 
 export const emptyManifest: Manifest = {

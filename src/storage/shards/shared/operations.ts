@@ -26,6 +26,7 @@ import type {
   ResponsePiece,
   StageResponse,
 } from './query-protocol.ts'
+import type { Announcement, BlockArrival } from './manifest-file.ts'
 import type { Rewrite, RewriteHold, RewriteState } from './rewrites.ts'
 import type { DecisionRange } from './decisions.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -165,6 +166,12 @@ export function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string :
   return { name }
 }
 
+export type ArrivalsResponse = Readonly<{
+  waiting: readonly Pick<BlockArrival, 'startMs' | 'endMs' | 'announced'>[]
+  /** The foreign blocks that the worker manages, and that do not wait. */
+  settledForeignBlocks: readonly string[]
+}>
+
 export const operations = {
   /** Evaluates a whole query, if one worker has all shards. */
   query: operation<QueryRequest, FinalResponse>('query'),
@@ -290,6 +297,8 @@ export const operations = {
   expiringBlocks: operation<null, readonly BlockMeta[]>('expiringBlocks'),
   /** Deletes a block if it has only such samples, and responds whether it has done so. */
   dropExpiredBlock: operation<Readonly<{ ulid: string }>, boolean>('dropExpiredBlock'),
+  /** Counts the delay of the blocks that have arrived from elsewhere; with null, only reports them. */
+  countArrivals: operation<Announcement | null, ArrivalsResponse>('countArrivals'),
   /** The disk space of each of the worker's shards. */
   replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
   /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */

@@ -40,6 +40,11 @@ export type WorkerSetup = Readonly<{
    * Thanos sidecar, which does not upload a block whose name its bucket already has.
    */
   salt?: string | undefined
+  /**
+   * Missing without a file of retention rules. Otherwise whether their delay begins with this start, or continues from
+   * a record.
+   */
+  ruleDelay?: 'begins' | 'continues' | undefined
   samplesPerChunk: number
   /** The length of a window: the time range that is cut from the head as one block. */
   chunkRangeMs: number
@@ -99,6 +104,8 @@ export type BlockOptions = Readonly<{
   ruleTimesMs?: readonly number[]
   /** What retention rules remove. Default: null, which means that they do not act. */
   cutoffs?: Cutoffs | null
+  /** For the workers that only read foreign blocks: those that do not wait for the delay of the rules. Default: none. */
+  settledForeignBlocks?: readonly string[]
 }>
 
 /** What retention needs to know about a block. */
@@ -109,6 +116,8 @@ export type BlockSize = Readonly<{ meta: BlockMeta; sizeBytes: number }>
  */
 export type HeadState = Readonly<{ shard: number; fromMs: number; newestMs: number }>
 export type MaintainResponse = Readonly<{
+  /** Whether blocks wait for the delay of retention rules. */
+  hasArrivals: boolean
   heads: readonly HeadState[]
   blocks: readonly BlockSize[]
   headBytes: number

@@ -8,7 +8,7 @@ import type { Steps } from '../../../core/base/steps.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import { lacksRoom, withinRoom } from '../../../core/ports/disk-reserve.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
-import { isOfLateRecords, mergedFormat } from '../../tsdb/block/meta.ts'
+import { isOfLateRecords, mergedFormat, type BlockMeta } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
 import { blockGroups, blockRanges, planCompaction } from '../../tsdb/compact/plan.ts'
@@ -114,9 +114,15 @@ export class BlockCompaction {
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
 
     // An imported sample wins against a late one with the same time, unless that is already merged into its window.
-    // Late samples therefore wait for the import, or replicas that merge at different moments would differ.
-    const mergeable = metas.filter((meta) => !(isOfLateRecords(meta) && damage.expectsImportInto(meta)))
-    for (const group of blockGroups(mergeable)) {
+    // Late samples therefore wait for the import and its delay, or replicas that merge at different moments would
+    // differ.
+    const { arrivals } = blocks
+    const hasRules = (this.options.ruleTimesMs ?? []).length > 0
+    const awaitsImported = (meta: BlockMeta): boolean =>
+      damage.expectsImportInto(meta) || (hasRules && arrivals.overlap(meta))
+    const mergeable = metas.filter((meta) => !(isOfLateRecords(meta) && awaitsImported(meta)))
+    const byArrival = Map.groupBy(mergeable, (meta) => (hasRules ? arrivals.groupOf(meta) : null))
+    for (const group of [...byArrival.values()].flatMap(blockGroups)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping, this.options.ruleTimesMs)
       if (plan.length > 0) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
     }

@@ -36,6 +36,7 @@ import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
 import type { CopiedFile } from '../../../../protocols/bus/peer-message.ts'
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import { byRank, byStart, cutUntil, importKey, isForeign, isWide, shardOf } from './block-owners.ts'
+import { BlockArrivals } from './block-arrivals.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { ExpiredSamples } from './expired-samples.ts'
 import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
@@ -54,7 +55,7 @@ export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
   /** The running reads, which must be notified before a block is closed. */
   views: ReadViews
-  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers' | 'hive'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers' | 'hive' | 'ruleDelay'>
   log: Logger
   metrics: BlockMetrics
   shards: ReadonlyMap<number, Shard>
@@ -90,7 +91,11 @@ export class WorkerBlocks {
   #parts: readonly BlockPart[] | null = null
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
-  readonly expired = new ExpiredSamples(() => this.#changed())
+  readonly arrivals: BlockArrivals
+  readonly expired = new ExpiredSamples({
+    onChange: () => this.#changed(),
+    isWaiting: ({ meta }) => (this.#blocks.has(meta.ulid) ? this.arrivals.isWaiting(meta) : null),
+  })
 
   constructor({
     disk,
@@ -114,6 +119,7 @@ export class WorkerBlocks {
     this.#onReload = onReload
     this.#manifests = manifests
     this.#hinted = hinted
+    this.arrivals = new BlockArrivals({ setup, shards, manifests, onChange: () => this.#changed() })
     const { memory = memoryBudget(Infinity), workers = 1 } = setup
     const ownBytes = cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers
     this.#cache = new PageCache(ownBytes)
@@ -335,6 +341,8 @@ export class WorkerBlocks {
    * from the head.
    */
   isPresent(ulid: string): boolean {
+    const open = this.#blocks.get(ulid)
+    if (open !== undefined) this.arrivals.recognize(open.meta)
     for (const { meta } of this.#blocks.values())
       if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
 
@@ -368,6 +376,7 @@ export class WorkerBlocks {
     this.#manifests.unlist(ulid)
     try {
       deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
+      this.arrivals.removed(block.meta)
       this.#log.info({ block: ulid }, 'Deleting obsolete block')
     } catch (thrown) {
       this.#log.error({ block: ulid, err: messageOf(thrown) }, 'cannot delete a block: it is tried again')
@@ -474,6 +483,10 @@ export class WorkerBlocks {
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
     for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
 
+    this.arrivals.reconcile(
+      Array.from(this.#blocks.values(), ({ meta }) => meta),
+      present,
+    )
     this.#removeCompacted()
 
     // Closes the foreign blocks that the managing worker has removed
@@ -522,7 +535,11 @@ export class WorkerBlocks {
   addWritten(ulid: string): BlockReader {
     this.add(ulid)
     const block = this.#blocks.get(ulid)
-    if (block !== undefined) return block
+    if (block !== undefined) {
+      const parents = block.meta.compaction.parents.flatMap((parent) => this.#blocks.get(parent.ulid)?.meta ?? [])
+      this.arrivals.written(block.meta, parents)
+      return block
+    }
     const why = this.broken.get(ulid)?.why ?? 'its meta.json is unreadable'
     deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
     this.broken.delete(ulid)

@@ -4,22 +4,29 @@
 import { cutoffFinder, cutoffsKey, latestCutoffMs, type Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { nothingExpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
+import type { BlockOptions } from '../shared/worker-protocol.ts'
 import type { BlockPart } from './foreign-blocks.ts'
 
 /** A finding also holds for later cutoffs, as long as their `key` for the block's time is the same. */
 type Finding = Readonly<{ cutoffs: Cutoffs | null; key: string; part: ExpiredPart }>
 
+export type ExpiredSamplesDependencies = Readonly<{
+  onChange: () => void
+  /** Whether a block waits for the delay of the rules; null if another worker manages it. */
+  isWaiting: (block: BlockReader) => boolean | null
+}>
+
 export class ExpiredSamples {
   readonly #onChange: () => void
-  /**
-   * Kept only in memory. So a block from a backup, a backfill or a repair needs no special case, and none can claim to
-   * have been filtered.
-   */
+  readonly #isWaiting: ExpiredSamplesDependencies['isWaiting']
+  /** Kept only in memory, so that no block from a backup or a repair can claim to have been filtered. */
   readonly #findings = new WeakMap<BlockReader, Finding>()
   #cutoffs: Cutoffs | null = null
   #cutoffOf = cutoffFinder([])
+  #settledForeign: ReadonlySet<string> = new Set()
 
-  constructor(onChange: () => void) {
+  constructor({ onChange, isWaiting }: ExpiredSamplesDependencies) {
+    this.#isWaiting = isWaiting
     this.#onChange = onChange
   }
 
@@ -28,7 +35,11 @@ export class ExpiredSamples {
     return this.#cutoffs
   }
 
-  setCutoffs(cutoffs: Cutoffs | null): void {
+  configure({ cutoffs = null, settledForeignBlocks = [] }: BlockOptions): void {
+    if (settledForeignBlocks.join() !== [...this.#settledForeign].join()) {
+      this.#settledForeign = new Set(settledForeignBlocks)
+      this.#onChange()
+    }
     if (JSON.stringify(cutoffs) === JSON.stringify(this.#cutoffs)) return
     this.#cutoffs = cutoffs
     this.#cutoffOf = cutoffFinder(cutoffs ?? [])
@@ -38,6 +49,7 @@ export class ExpiredSamples {
   /** Null if the block has yet to be checked against the present cutoffs. */
   partOf(block: BlockReader): ExpiredPart | null {
     if (this.#cutoffs === null || latestCutoffMs(this.#cutoffs) <= block.meta.minTime) return nothingExpired
+    if (this.#isWaiting(block) ?? !this.#settledForeign.has(block.meta.ulid)) return nothingExpired
     const finding = this.#findings.get(block)
     if (finding === undefined) return null
     if (finding.cutoffs === this.#cutoffs) return finding.part

@@ -56,6 +56,7 @@ function childManifest(manifest: Manifest, child: ShardId): Manifest {
   return {
     ...manifest,
     blocks: manifest.blocks.map((block) => ({ ...block, ulid: rename(block.ulid), source: rename(block.source) })),
+    arrivals: (manifest.arrivals ?? []).map((arrival) => ({ ...arrival, sources: arrival.sources.map(rename) })),
     losses: manifest.losses.map((loss) =>
       loss.block === undefined ? loss : { ...loss, id: rename(loss.block), block: rename(loss.block) },
     ),

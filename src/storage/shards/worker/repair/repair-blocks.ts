@@ -156,12 +156,14 @@ function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLo
   for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
   while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
   const hints = hintsOfAdded(state, { isImport: loss.isImport === true })
-  writeMeta(disk, path, {
-    ...meta,
-    ulid,
-    shard: { ...meta.shard!, hive: setup.hive },
-    compaction: newCompaction(ulid, hints),
-  })
+  const added = { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) }
+  writeMeta(disk, path, added)
+
+  // After a crash, retention rules must not find the block without the record of its delay
+  if (loss.isImport === true) blocks.arrivals.add(shard.id, [added])
+  const isWaiting = loss.isImport === true || blocks.arrivals.share(added)
+  if (isWaiting && !manifests.save(shard.id))
+    throw new PromhiveError('UNAVAILABLE', `cannot add a block to shard ${shard.id}: its manifest cannot be written`)
   disk.rename(path, `${setup.dataDirectory}/${ulid}`)
   blocks.addWritten(ulid)
   disk.syncDirectory(setup.dataDirectory)

@@ -1,7 +1,7 @@
 // The retention rules of this server, and a place to try others.
 import { useState } from 'preact/hooks'
 import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
-import type { RetentionRulesStatus } from '../../../../../protocols/http/retention-rules.ts'
+import type { RetentionHoldReason, RetentionRulesStatus } from '../../../../../protocols/http/retention-rules.ts'
 import type { StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { Button } from '../../design/button.tsx'
 import { Notice } from '../../design/notice.tsx'
@@ -35,11 +35,10 @@ export function RetentionRules({ data }: { data: StorageData }) {
 }
 
 function Status({
-  status: { file, waiting, holds, warnings, pendingBlocks, removed },
+  status: { file, waiting, arrivals, isDelayPaused, holds, warnings, pendingBlocks, removed },
 }: {
   status: RetentionRulesStatus
 }) {
-  const isPaused = holds.some(({ reason }) => reason === 'members')
   return (
     <>
       <p class="hint">
@@ -47,16 +46,22 @@ function Status({
         {pendingBlocks > 0 && ` Left to rewrite: ${counted(pendingBlocks, 'block')}.`}
         {removed.bytes > 0 && ` They have freed ${bytesText(removed.bytes)} since the server started.`}
       </p>
-      {waiting !== null && !isPaused && (
+      {waiting !== null && !isDelayPaused && (
         <Notice kind="info" manual={manualTopics.retentionDelay}>
           <b>These rules take effect on {minuteText(waiting.untilMs)}.</b> Until then, they remove only what the
           previous ones did, and you can still change them.
         </Notice>
       )}
-      {holds.map(({ why, blocks }) => (
+      {!isDelayPaused &&
+        arrivals.map(({ startMs, endMs, untilMs }) => (
+          <Notice key={untilMs} kind="info" manual={manualTopics.retentionArrivals}>
+            <b>The rules apply to newly added samples from {minuteText(untilMs)} on.</b> These are from{' '}
+            {minuteText(startMs)} to {minuteText(endMs)}. To keep them, put a longer rule first.
+          </Notice>
+        ))}
+      {holds.map(({ reason, why, blocks }) => (
         <Notice key={why} manual={manualTopics.retentionHeld}>
-          <b>{blocks === null ? 'The rules remove nothing for now:' : `${counted(blocks, 'block')} waiting:`}</b>{' '}
-          {sentence(why)}
+          <b>{holdTitle(reason, blocks)}</b> {sentence(why)}
         </Notice>
       ))}
       {warnings.map((warning) => (
@@ -64,4 +69,9 @@ function Status({
       ))}
     </>
   )
+}
+
+function holdTitle(reason: RetentionHoldReason, blocks: number | null): string {
+  if (reason === 'file') return 'The delay pauses:'
+  return blocks === null ? 'The rules remove nothing for now:' : `${counted(blocks, 'block')} waiting:`
 }

@@ -49,7 +49,13 @@ function start() {
     ports: { disk },
     setup: { dataDirectory: '/data', shardsTotal: 1, hive: 'h' },
     shards: new Map([[0, shard]]),
-    blocks: { of: () => open, foreign: () => open, isOpen: (block) => open.includes(block), addWritten },
+    blocks: {
+      of: () => open,
+      foreign: () => open,
+      isOpen: (block) => open.includes(block),
+      addWritten,
+      arrivals: { share: () => false },
+    },
     cuts: { writeHeads: vi.fn(async (directory) => [write(directory, [300])]) },
     scrub: { run: (steps) => Promise.resolve(steps).then(finishSteps) },
     manifests: {

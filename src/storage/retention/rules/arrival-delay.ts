@@ -1,0 +1,80 @@
+// The delay of blocks that have arrived by a join, backfill, import or restore. The storage workers record them
+// (../../shards/worker/block-arrivals.ts). This tells them how much of the delay has passed, and keeps the status.
+import type { RetentionArrival } from '../../../../protocols/http/retention-rules.ts'
+import { sha256Hex } from '../../../core/base/digests.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
+import { rulesKey, type RetentionRules } from '../../../core/model/retention-rules.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import type { StorageWorkers } from '../../shards/main/workers.ts'
+import { operations, type ArrivalsResponse } from '../../shards/shared/operations.ts'
+
+export type ArrivalDelayDependencies = Readonly<{
+  clock: Pick<Clock, 'nowMs'>
+  workers: Pick<StorageWorkers, 'requestAll'>
+}>
+
+const digestLength = 16
+/** In the status, arrivals whose delays end within this time are one, as those of different shards usually are. */
+const sameEndMs = 3_600_000
+
+export class ArrivalDelay {
+  readonly #deps: ArrivalDelayDependencies
+  #waiting: ArrivalsResponse['waiting'] = []
+  /** The part of the delay that has passed since the last `run`. */
+  #passedMs = 0
+  /** The foreign blocks that do not wait. */
+  settledForeignBlocks: readonly string[] = []
+
+  constructor(deps: ArrivalDelayDependencies) {
+    this.#deps = deps
+  }
+
+  pass(passedMs: number): void {
+    this.#passedMs += passedMs
+  }
+
+  /** @param announced the rules of which the notice has told; null while the delay pauses. */
+  async run(announced: RetentionRules | null): Promise<void> {
+    const announcement = announced && {
+      rules: digestOf(announced),
+      // Without rules, there is nothing to wait for. Later ones have their own delay
+      delayMs: announced.rules.length === 0 ? 0 : announced.delayMs,
+      passedMs: this.#passedMs,
+    }
+    this.#passedMs = 0
+    const responses = await this.#deps.workers.requestAll(operations.countArrivals, announcement)
+    this.#waiting = responses.flatMap(({ waiting }) => waiting)
+    this.settledForeignBlocks = responses.flatMap(({ settledForeignBlocks }) => settledForeignBlocks)
+  }
+
+  /** The arrivals with samples that are old enough for a rule at the end of their delay. The first ends soonest. */
+  status(loaded: RetentionRules, generalMs: number): RetentionArrival[] {
+    const { rules, delayMs } = loaded
+    const nowMs = this.#deps.clock.nowMs()
+    const digest = digestOf(loaded)
+    const shortestMs = smallest(rules.map(({ timeMs }) => timeMs).filter((ms) => generalMs === 0 || ms < generalMs))
+    const arrivals = this.#waiting
+      .map(({ startMs, endMs, announced }) => {
+        const waitedMs = announced?.rules === digest ? announced.waitedMs : 0
+        return { startMs, endMs, untilMs: Math.round(nowMs + Math.max(0, delayMs - waitedMs)) }
+      })
+      .filter(({ startMs, untilMs }) => startMs < untilMs - shortestMs)
+      .sort((a, b) => a.untilMs - b.untilMs)
+
+    const groups: RetentionArrival[][] = []
+    for (const arrival of arrivals) {
+      const last = groups.at(-1)
+      if (last !== undefined && arrival.untilMs - last[0]!.untilMs < sameEndMs) last.push(arrival)
+      else groups.push([arrival])
+    }
+    return groups.map((group) => ({
+      startMs: smallest(group.map(({ startMs }) => startMs)),
+      endMs: largest(group.map(({ endMs }) => endMs)),
+      untilMs: group[0]!.untilMs,
+    }))
+  }
+}
+
+function digestOf({ rules }: RetentionRules): string {
+  return sha256Hex(rulesKey(rules)).slice(0, digestLength)
+}
