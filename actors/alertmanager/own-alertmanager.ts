@@ -1,6 +1,7 @@
 // Lets the rules of a server use its embedded Alertmanager without HTTP: they post alerts to it, and read back which of
 // their alerts it holds as firing.
 import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
+import type { IntegrationDeliveries } from '../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import { momentOf } from '../../src/core/model/moment.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
@@ -13,6 +14,8 @@ export type OwnAlertmanager = StoredAlerts &
   Readonly<{
     /** Posts alerts. Returns false if the HTTP API would respond with an error; the valid alerts are still stored. */
     take: (alerts: readonly OutgoingAlert[]) => boolean
+    /** The last deliveries of each integration. */
+    deliveries: () => readonly IntegrationDeliveries[]
     /** Whether a URL leads to this Alertmanager's HTTP API. Missing if it has no such API. */
     listensAt?: (url: string) => boolean
   }>
@@ -30,6 +33,7 @@ export function ownAlertmanager(
   }
   return {
     lacksAlerts,
+    deliveries: () => alertmanager.deliveries.list(),
     rulesStarted: (intervalMs) => peer.rulesStarted(intervalMs),
     take(alerts) {
       // An expired alert has not been confirmed by its rule for long, and may have ended. So it may extend an alert

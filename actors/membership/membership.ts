@@ -9,6 +9,7 @@ import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
+import type { UnscrapedTarget } from '../../cluster/placement/unscraped-targets.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { ClockCheck } from './clock-check.ts'
 import type { BackloggedNodes } from './backlogged-nodes.ts'
@@ -145,6 +146,8 @@ export interface Membership {
   readonly wasDrained: boolean
   readonly table: ClusterTable
   readonly work: WorkShare
+  /** The targets of this node's configuration that no node scrapes. Walks all targets. */
+  readonly unscrapedTargets: readonly UnscrapedTarget[]
   /** Takes the reports of bugs that must not end the process. */
   readonly invariants: InvariantMonitor
   /** Tells whether this node's wall clock disagrees with those of the other nodes. */

@@ -258,6 +258,11 @@ export class RuleManager {
     return all.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
   }
 
+  /** The rules and the findings of their checks, for the list of blind spots; null before the first check. */
+  checked(): ReturnType<SelectorChecks['checked']> {
+    return this.#selectors?.checked() ?? null
+  }
+
   #statusOf(state: GroupState): RuleGroupStatus {
     const status = this.#selectors?.marked(state.status(), state.options) ?? state.status()
     const ownerReason = this.#deps.share?.ownerReason?.(groupItem(state.options))

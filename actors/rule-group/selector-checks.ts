@@ -25,8 +25,11 @@ import {
   selectorNeeds,
   unmet,
   vanishedMetricsName,
+  type SelectorNeed,
   type SeriesNeed,
 } from '../../src/alerting/rules/selectors/needs.ts'
+import type { CheckedRules } from '../../src/alerting/blind-spots/dead-rules.ts'
+import type { RuleRegression } from '../../src/alerting/rules/selectors/regression.ts'
 import { SelectorWatch } from '../../src/alerting/rules/selectors/selector-watch.ts'
 import { StoredSeries, type SeriesReads } from '../../src/alerting/rules/selectors/stored-series.ts'
 
@@ -35,6 +38,10 @@ export type SelectorSource = Readonly<{
   lookbackMs: number
   /** Whether rules also read current series of other servers, of which the shards know nothing. */
   readsRemote: () => boolean
+  /** --blind-spots.expect-after */
+  expectAfterMs: number
+  /** Whether a user has dismissed or exempted the blind spot of a vanished metric. */
+  isWaived: (group: RuleGroup, rule: RuleOptions, metric: string) => boolean
 }>
 export type SelectorChecksDependencies = SelectorSource &
   Readonly<{ clock: Clock; logger: Logger; metrics: MetricsRegistry; features: PromqlFeatures }>
@@ -50,6 +57,7 @@ const discoveryMs = 10_000
 /** What is checked for the rules of one owner: needs by expression, and watches by `matchersKey`. */
 type OwnerChecks = Readonly<{ owner: Labels; needs: Map<string, SeriesNeed>; watches: Map<string, SelectorWatch> }>
 type Configuration = Readonly<{ options: RuleManagerOptions; own: readonly RuleGroup[] }>
+type VanishedMetric = readonly [group: RuleGroup, rule: RuleOptions, metric: string]
 
 export class SelectorChecks {
   readonly #deps: SelectorChecksDependencies
@@ -62,12 +70,17 @@ export class SelectorChecks {
   #owners = new Map<string, OwnerChecks>()
   /** By the name of a metric, the keys of the owners whose rules record it, on any node. */
   #recorders = new Map<string, Set<string>>()
+  /** The findings of the last round. */
+  #vanishedMetrics: VanishedMetric[] = []
+  #regressions: RuleRegression[] = []
   #timer: Timer | null = null
 
   constructor(deps: SelectorChecksDependencies) {
     this.#deps = deps
     const help = 'Is 1 for each rule that needs a metric which has vanished while its targets are up.'
     this.#vanished = deps.metrics.gauge(vanishedMetricsName, help, ['rule_group', 'rule', 'metric'])
+    // A dismissal takes effect before the next round
+    deps.metrics.collect(() => (this.#setGauge(), []))
   }
 
   /** Takes effect with the next round. @param own the groups that this node evaluates. */
@@ -85,6 +98,13 @@ export class SelectorChecks {
     this.#timer?.cancel()
   }
 
+  /** What the list of blind spots needs; null before the first round. */
+  checked(): CheckedRules | null {
+    if (this.#applied === null) return null
+    const { options, own } = this.#applied
+    return { all: options.groups, own, regressions: this.#regressions, periodMs: this.#periodMs() }
+  }
+
   /** Adds the empty selectors to the status of a group. */
   marked(status: RuleGroupStatus, group: RuleGroup): RuleGroupStatus {
     const rules = status.rules.map((rule, i) => {
@@ -94,17 +114,30 @@ export class SelectorChecks {
     return { ...status, rules }
   }
 
-  #findings(group: RuleGroup, rule: RuleOptions): EmptySelector[] {
-    const { clock, lookbackMs, readsRemote } = this.#deps
+  /**
+   * What `find` says about the selectors that leave a rule without a result. `isRecorded`: a rule records the metric.
+   */
+  #unmet<T>(
+    group: RuleGroup,
+    rule: RuleOptions,
+    find: (watch: SelectorWatch, need: SelectorNeed, isRecorded: boolean) => T | null,
+  ): T[] {
     const ownerKey = labelsKey(group.owner ?? [])
     const checks = this.#owners.get(ownerKey)
     const need = areSelectorsChecked(rule) ? checks?.needs.get(rule.expr) : undefined
     if (need === undefined) return []
-    const sampleMs = clock.nowMs() - (group.queryOffsetMs ?? this.#applied!.options.queryOffsetMs)
-    const findings = unmet(need, ({ matchers, reachMs }) => {
-      const recorders = this.#recorders.get(exactName(matchers))
+    return unmet(need, (selector) => {
+      const recorders = this.#recorders.get(exactName(selector.matchers))
       const isRecorded = recorders !== undefined && (ownerKey === '' || recorders.has('') || recorders.has(ownerKey))
-      const finding = checks!.watches.get(matchersKey(matchers))!.finding(sampleMs - reachMs - lookbackMs, isRecorded)
+      return find(checks!.watches.get(matchersKey(selector.matchers))!, selector, isRecorded)
+    })
+  }
+
+  #findings(group: RuleGroup, rule: RuleOptions): EmptySelector[] {
+    const { clock, lookbackMs, readsRemote } = this.#deps
+    const findings = this.#unmet(group, rule, (watch, { reachMs }, isRecorded) => {
+      const sampleMs = clock.nowMs() - (group.queryOffsetMs ?? this.#applied!.options.queryOffsetMs)
+      const finding = watch.finding(sampleMs - reachMs - lookbackMs, isRecorded)
       return finding?.vanished === undefined && (readsRemote() || reportsOnlyVanished(rule)) ? null : finding
     })
     return [...new Map(findings.map((finding) => [finding.selector, finding])).values()]
@@ -158,7 +191,7 @@ export class SelectorChecks {
         for (const { matchers } of selectorNeeds(need))
           checks.watches.set(
             matchersKey(matchers),
-            before?.watches.get(matchersKey(matchers)) ?? new SelectorWatch(matchers),
+            before?.watches.get(matchersKey(matchers)) ?? new SelectorWatch(matchers, this.#deps.expectAfterMs),
           )
         yield
       }
@@ -204,14 +237,27 @@ export class SelectorChecks {
   }
 
   *#publish(): Steps<void> {
-    const series: string[][] = []
+    const vanishedMetrics: VanishedMetric[] = []
+    const regressions: RuleRegression[] = []
     for (const group of this.#applied?.own ?? [])
       for (const rule of group.rules) {
         for (const { vanished } of this.#findings(group, rule))
-          if (vanished) series.push([groupKey(group), rule.name, vanished.metric])
+          if (vanished) vanishedMetrics.push([group, rule, vanished.metric])
+        // If the inputs of a recorded metric are gone, only the rule that records it is reported
+        const lost = this.#unmet(group, rule, ({ regression }, _, isRecorded) =>
+          isRecorded && regression?.cause !== 'label' ? null : regression,
+        )
+        for (const regression of lost) regressions.push({ group, rule, regression })
         yield
       }
+    this.#vanishedMetrics = vanishedMetrics
+    this.#regressions = regressions
+    this.#setGauge()
+  }
+
+  #setGauge(): void {
     this.#vanished.clear()
-    for (const labels of series) this.#vanished.labels(...labels).set(1)
+    for (const [group, rule, metric] of this.#vanishedMetrics)
+      if (!this.#deps.isWaived(group, rule, metric)) this.#vanished.labels(groupKey(group), rule.name, metric).set(1)
   }
 }

@@ -211,6 +211,15 @@ export class ScrapeManager {
     return [...this.#jobs.keys()].sort()
   }
 
+  hasTargets(pool: string): boolean {
+    return this.#jobs.get(pool)?.pool.hasTargets ?? false
+  }
+
+  /** What discovery has last found for a pool. */
+  targetGroups(pool: string): readonly TargetGroup[] {
+    return this.#groups.get(pool) ?? []
+  }
+
   /**
    * Active targets, sorted by pool and URL. In a hive, they include those that nobody scrapes.
    * @param pool '' for all pools.

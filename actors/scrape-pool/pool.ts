@@ -289,6 +289,11 @@ export class ScrapePool {
     return this.#leaving.size
   }
 
+  /** Whether relabelling has kept any target, on whichever node of a hive it is scraped. */
+  get hasTargets(): boolean {
+    return this.#relabelled.some(({ targetCount }) => targetCount > 0)
+  }
+
   /** In a hive: all targets, including those that other nodes scrape. */
   get items(): readonly WorkItem[] {
     return this.#relabelled.flatMap(({ items }) => items)

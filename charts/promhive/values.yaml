@@ -228,7 +228,7 @@ scrapeConfigs:
 extraScrapeConfigs: []
 # Rule files by name: { groups: [...] } each.
 ruleFiles: {}
-# More sections of prometheus.yml, such as remote_write and storage.
+# More sections of prometheus.yml, such as remote_write, storage and blind_spots.
 extraConfig: {}
 
 # Rules and alerts for most clusters: the mixins for Kubernetes, node-exporter, kube-state-metrics, Prometheus and Alertmanager.

@@ -3364,6 +3364,22 @@ data:
         keep_firing_for: 5m
         labels:
           severity: warning
+      - alert: BlindSpot
+        annotations:
+          description: '{{ if eq $labels.kind "silent-sender" }}No samples arrive from
+            {{ $labels.subject }} {{- else if eq $labels.kind "empty-job" }}The {{ $labels.subject
+            }} has lost all its targets {{- else if eq $labels.kind "unscraped-target"
+            }}No node scrapes {{ $labels.subject }} {{- else if eq $labels.kind "dead-rule"
+            }}The rule {{ $labels.subject }} can no longer have a result {{- else }}Notifications
+            to {{ $labels.subject }} are not delivered{{ end }}. The overview says what
+            to do.'
+          summary: Promhive cannot see something that it should watch, or cannot deliver
+            notifications.
+        expr: max by (kind, subject, since) (promhive_blind_spot{job="promhive", covered_by=""})
+        for: 5m
+        keep_firing_for: 10m
+        labels:
+          severity: warning
       - alert: PromhiveResourceRejected
         annotations:
           description: '{{ $value }} of kind {{ $labels.kind }}: /monitors and the events

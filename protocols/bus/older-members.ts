@@ -69,6 +69,8 @@ export const firstFormats = {
   nodeLabels: 8,
   /** Such a node is not asked for its local targets before an assignment. */
   localTargetLists: 8,
+  /** All newer nodes check for silent senders, because such a node may own that task. */
+  blindSpots: 8,
 } as const
 export type Capability = keyof typeof firstFormats
 

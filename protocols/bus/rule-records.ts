@@ -103,19 +103,27 @@ const checksumBytes = 4
 export const packRecord = (record: RuleRecord): Uint8Array => new Uint8Array(codec.pack(record))
 export const unpackRecord = (body: Uint8Array): RuleRecord => codec.unpack(body) as RuleRecord
 
-export function encodeEntry(entry: StateEntry): Uint8Array {
-  const packed = codec.pack(entry)
+/** Packs a value, and frames it with its length and checksum. */
+export function encodeChecked(value: object): Uint8Array {
+  const packed = codec.pack(value)
   const checksum = Buffer.alloc(checksumBytes)
   checksum.writeUInt32LE(crc32c(packed))
   return encodeDelimited(checksum, packed)
 }
 
 /** @param message without its length. Throws if it is damaged. */
-export function decodeEntry(message: Uint8Array): StateEntry {
+export function decodeChecked(message: Uint8Array): unknown {
   const packed = message.subarray(checksumBytes)
   if (packed.length === 0 || new DataView(message.buffer, message.byteOffset).getUint32(0, true) !== crc32c(packed))
     throw new Error('the checksum of an entry is wrong')
-  const entry = codec.unpack(packed) as StateEntry
+  return codec.unpack(packed)
+}
+
+export const encodeEntry = (entry: StateEntry): Uint8Array => encodeChecked(entry)
+
+/** Like `decodeChecked`. */
+export function decodeEntry(message: Uint8Array): StateEntry {
+  const entry = decodeChecked(message) as StateEntry
   // A view would keep the whole file or message in memory
   return entry.kind === 'record' ? { ...entry, body: new Uint8Array(entry.body) } : entry
 }

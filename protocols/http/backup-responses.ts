@@ -15,6 +15,8 @@ export const stateFolders: readonly string[] = [
 export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
 /** See src/storage/shards/shared/origin-file.ts. */
 export const originFile = 'origin/server.json'
+/** See protocols/bus/blind-spot-records.ts. */
+export const blindSpotsFile = 'rule-state/blind-spots'
 /**
  * Sequences of delimited entries. Their readers keep the newest version of each entry, so the files of several nodes
  * are concatenated.
@@ -24,6 +26,7 @@ export const entryFiles: readonly string[] = [
   'alertmanager/nflog',
   'alertmanager/silences',
   'rule-state/records',
+  blindSpotsFile,
 ]
 /** See protocols/bus/incident-records.ts. The files of several nodes are concatenated too. */
 export const incidentsFile = 'incidents/records'

@@ -16,7 +16,7 @@ export const blindSpotKinds = [
 export type BlindSpotKind = (typeof blindSpotKinds)[number]
 
 export type BlindSpot = Readonly<{
-  /** Sixteen hexadecimal digits, which depend only on the kind and the labels. */
+  /** Sixteen hexadecimal digits, which are the same on all nodes and after a restart. */
   id: string
   kind: BlindSpotKind
   /** What is affected, such as `job` and `instance`, `rule_group` and `rule`, or `receiver` and `integration`. */

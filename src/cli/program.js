@@ -69,6 +69,7 @@ Monitor your machines:
   remove        stop monitoring it
   list          list what is monitored
   status        show which targets are down, and which alerts fire
+  dismiss       say that what a blind spot misses is gone on purpose
   check         check the files of the configuration
 
 Replace Prometheus:
@@ -98,7 +99,7 @@ async function run() {
   if (command === 'try') return (await load('try')).trial(rest)
   if (command === 'tool') return (await load('tool')).tool(rest)
   if (command === 'cluster') return (await load('tool')).cluster(rest)
-  if (['init', 'add', 'remove', 'list', 'status', 'check'].includes(command))
+  if (['init', 'add', 'remove', 'list', 'status', 'dismiss', 'check'].includes(command))
     return (await load('tool')).setup(command, rest)
   if (command === 'join') return (await load('tool')).join(rest)
   if (command === 'migrate') return (await load('tool')).migrate(rest)

@@ -18,6 +18,8 @@ import { quote } from '../core/model/labels.ts'
 import type { Labels } from '../core/model/labels.ts'
 import type { NameValidation, RelabelRule } from '../ingest/relabel/rule.ts'
 import { isNull } from '../core/yaml/scalar.ts'
+import type { Matcher } from '../core/model/matcher.ts'
+import { finishExemptions } from './blind-spots/section.ts'
 import { finishAlerting } from './alerting-config.ts'
 import type { AlertmanagerDiscovery } from './alerting-config.ts'
 import { type ConfigFiles, baseDirectoryOf, readText } from './config-files.ts'
@@ -73,6 +75,8 @@ export type PrometheusConfig = Readonly<{
   storage: StorageOptions
   tracing: TracingOptions | null
   otlp: OtlpOptions
+  /** Selectors for the labels of blind spots, and for their `kind`. */
+  blindSpotExemptions: readonly (readonly Matcher[])[]
   /** The configuration with defaults, and with secrets as `<secret>`, for /api/v1/status/config. */
   yaml: string
   /** The same for each job of scrape_config_files, which `yaml` does not contain, by name. */
@@ -228,6 +232,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     storage: storage.options,
     tracing: finishTracing(value.tracing),
     otlp: finishOtlp(value.otlp),
+    blindSpotExemptions: finishExemptions(value.blind_spots),
     yaml: yield* printConfig(printed, mainJobs),
     includedJobYaml: new Map(included.jobs.map(({ job, yaml }) => [job.options.jobName, yaml])),
     files: Object.freeze([path, ...included.files]),
@@ -294,6 +299,7 @@ function checkAgent(value: PrometheusValue, reader: Reader): void {
   if (value.alerting.alertmanagers.length > 0 || value.alerting.alert_relabel_configs.length > 0) refuse('alerting')
   if (value.rule_files.length > 0) refuse('rule_files')
   if (value.remote_read.length > 0) refuse('remote_read')
+  if (value.blind_spots.exempt.length > 0) refuse('blind_spots')
 }
 
 function globFiles(pattern: string, { glob }: ConfigFiles, problems: ConfigProblem[]): readonly string[] {

@@ -7,6 +7,7 @@ import { quote } from '../core/model/labels.ts'
 import { alwaysPrinted, field, filePath, list, struct } from '../core/schema/schema.ts'
 import type { ValueOf } from '../core/schema/schema.ts'
 import { alertingConfig } from './alerting-config.ts'
+import { blindSpotsConfig } from './blind-spots/section.ts'
 
 /** Only the last segment may contain a *, and only one. */
 const globPath = /^[^*]*(\*[^/]*)?$/
@@ -29,5 +30,6 @@ export const prometheusConfig = struct('config.plain', {
   remote_write: field(remoteWriteList),
   remote_read: field(remoteReadList),
   otlp: field(otlpConfig, otlpConfig.defaults()),
+  blind_spots: field(blindSpotsConfig),
 })
 export type PrometheusValue = ValueOf<typeof prometheusConfig>

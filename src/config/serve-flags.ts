@@ -247,6 +247,10 @@ export const serveFlagTable = [
       '4',
       'Maximum number of independent rules that are evaluated concurrently; see also --query.max-concurrency.',
     ),
+    'blind-spots.expect-after': duration(
+      '1h',
+      'How long a sender, the targets of a job, or a label of a rule must have existed for their loss to be a blind spot.',
+    ),
   }),
   ...flagTable({
     'scrape.adjust-timestamps': bool(
@@ -414,6 +418,7 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   // Users may take 0 for "no limit", as in the retention of samples. Here it would delete all incidents, and a size of
   // 0 would do so on every node
   if (flags['incidents.max-size'] < 1 << 20) return fail('--incidents.max-size must be at least 1MB.', 1)
+  if (flags['blind-spots.expect-after'] <= 0) return fail('--blind-spots.expect-after must be greater than 0.', 1)
   if (flags['incidents.retention'] <= 0) return fail('--incidents.retention must be greater than 0.', 1)
 
   const ofMode = (mode: 'server' | 'agent'): string[] =>

@@ -8,6 +8,7 @@
 // call.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { requestIfSupported } from '../../cluster/shared-state/older-peers.ts'
+import type { SharedState } from '../../cluster/shared-state/state.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { hiveSupports } from '../../protocols/bus/older-members.ts'
 import { decodeEntry, encodeEntry, type Period } from '../../protocols/bus/rule-records.ts'
@@ -28,6 +29,8 @@ export type RuleStoreDependencies = Readonly<{
   dataDirectory: string
   hive: Readonly<{ membership: Pick<Membership, 'table' | 'isIsolated' | 'clocks'>; gossip: GossipHive }> | null
   incidents?: RuleRecorder | undefined
+  /** Further states that nodes exchange in the same messages. */
+  companions?: readonly SharedState[]
   /** Whether remote write or OTLP is accepted. */
   hasReceivers: boolean
   /** Whether service discovery has reported for all jobs. */
@@ -111,7 +114,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     if (hive !== null) {
       const { membership, gossip } = hive
       const request = requestIfSupported(gossip, membership, 'ruleRecords')
-      this.#peer = new HivePeer(this.key, { ...gossip, request }, [this], clock)
+      this.#peer = new HivePeer(this.key, { ...gossip, request }, [this, ...(this.#deps.companions ?? [])], clock)
     }
     this.#poll()
   }
@@ -124,7 +127,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     return (this.#deps.hive?.membership.clocks.problem ?? null) !== null
   }
 
-  get #isWorking(): boolean {
+  /** Whether this node scrapes and stores samples as a member of its hive. */
+  get isWorking(): boolean {
     const isStoring = this.#deps.clock.monotonicMs() - this.#refusedMs > refusedMsMax && !this.#hasWrongClock
     return (
       this.#state === 'working' &&
@@ -147,7 +151,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     if (this.#hasWrongClock) return hive!.membership.clocks.problem
 
     // The clock may have been set since the last poll
-    if (this.#isWorking) this.uptime.extend()
+    if (this.isWorking) this.uptime.extend()
     // `repeated` has the periods that the wall clock passes a second time, because it was set back
     const [, untilMs] = this.uptime.repeated.find(([fromMs, toMs]) => clock.nowMs() >= fromMs && slotMs <= toMs) ?? []
     if (untilMs === undefined) return null
@@ -221,7 +225,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   /** To be called when scraping stops. */
   endWork(): void {
-    if (this.#isWorking) this.uptime.extend()
+    if (this.isWorking) this.uptime.extend()
     this.#state = 'ended'
   }
 
@@ -238,7 +242,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   #entries(sinceMs: number): Uint8Array[] {
     return [
-      this.uptime.entry(this.#isWorking),
+      this.uptime.entry(this.isWorking),
       ...this.records.published().filter(({ version }) => version >= sinceMs),
     ].map(encodeEntry)
   }
@@ -265,8 +269,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #publishUptime(): void {
     this.#publishedMs = this.#deps.clock.monotonicMs()
     if (!this.records.hasRules) return
-    const bytes = encodeEntry(this.uptime.entry(this.#isWorking))
-    if (!this.#isWorking || this.#publishedMs < this.#sharesUntilMs) this.broadcast(bytes)
+    const bytes = encodeEntry(this.uptime.entry(this.isWorking))
+    if (!this.isWorking || this.#publishedMs < this.#sharesUntilMs) this.broadcast(bytes)
     void this.#open().append(bytes)
   }
 
@@ -296,7 +300,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
     if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax))
       this.#state = 'working'
-    if (this.#isWorking) this.uptime.extend()
+    if (this.isWorking) this.uptime.extend()
     else this.#shareUptime()
 
     // The first poll counts as a stall too, so a start also fetches the records of other nodes

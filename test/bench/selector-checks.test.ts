@@ -76,6 +76,8 @@ it.runIf(BENCH)('checks of selectors take at most 2 % of the CPU time', { timeou
       Object.fromEntries(Object.entries(selectorReads(shards, signal)).map(([name, read]) => [name, counted(read)])),
     lookbackMs: 300_000,
     readsRemote: () => false,
+    expectAfterMs: 3_600_000,
+    isWaived: () => false,
     // The samples stay current, and the time between rounds is skipped
     clock: { ...clock, nowMs: () => nowMs - (nowMs % 60_000), monotonicMs: () => elapsedMs, after },
     logger: { ...silentLogger, debug: ({ err }) => expect.fail(err) },

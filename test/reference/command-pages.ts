@@ -1,7 +1,7 @@
 // The index of all commands, and the pages of those that have subcommands.
 import { Help, type Command } from 'commander'
 import { addCommand, listCommand, removeCommand } from '../../src/cli/add/command.ts'
-import { checkCommand, statusCommand } from '../../src/cli/status/command.ts'
+import { checkCommand, dismissCommand, statusCommand } from '../../src/cli/status/command.ts'
 import { commandLine as amtoolCommands } from '../../src/cli/amtool/main.ts'
 import { commandLine as chaosCommand } from '../../src/cli/chaos/main.ts'
 import { completionCommand } from '../../src/cli/completion/command.ts'
@@ -35,6 +35,7 @@ export function commandPages(): Files {
     remove: removeCommand(io),
     list: listCommand(io),
     status: statusCommand(io),
+    dismiss: dismissCommand(io),
     check: checkCommand(io, () => {}),
     join: joinCommand(io),
     sim: simCommand(),

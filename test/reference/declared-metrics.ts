@@ -4,7 +4,7 @@
 // A declaration is a call, an object or a list with a name and a help text. A function of the same file may complete
 // the name, as in: const gauge = (name, help) => singleMetric('gauge', `promhive_cluster_${name}`, help)
 import { parseAst } from 'rolldown/parseAst'
-import { vanishedMetricsName } from '../../src/alerting/rules/selectors/needs.ts'
+import { blindSpotMetricName, vanishedMetricsName } from '../../src/alerting/rules/selectors/needs.ts'
 import { sourceFiles } from '../tidy/source.ts'
 
 export type Metric = Readonly<{ name: string; kind: string; help: string; labels: readonly string[] }>
@@ -14,7 +14,10 @@ type Node = Readonly<{ type: string; start: number; [field: string]: any }>
 export const ownMetricName = /^(promhive|nodejs)_\w+$/
 const kinds = ['counter', 'gauge', 'histogram', 'summary']
 /** Names that are defined in another file than their metric. */
-const importedNames = new Map([['vanishedMetricsName', vanishedMetricsName]])
+const importedNames = new Map([
+  ['vanishedMetricsName', vanishedMetricsName],
+  ['blindSpotMetricName', blindSpotMetricName],
+])
 
 /** The files of the servers that mention one of their own metrics. */
 export function metricSources(): ReturnType<typeof sourceFiles> {

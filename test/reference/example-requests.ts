@@ -14,7 +14,7 @@ type Ask = (
 const asJson = { 'Content-Type': 'application/json' }
 const nowSeconds = (): number => Math.floor(Date.now() / 1000)
 
-export async function exchangeExamples({ url, startTrial }: ExampleServer): Promise<Exchange[]> {
+export async function exchangeExamples({ url, alertmanagerUrl, startTrial }: ExampleServer): Promise<Exchange[]> {
   const exchanges: Exchange[] = []
   function clientOf(base: string): Ask {
     return async (operation, parameters = {}, { status = 200, ...more } = {}) => {
@@ -33,6 +33,7 @@ export async function exchangeExamples({ url, startTrial }: ExampleServer): Prom
 
   for (const topic of [status, queries, alertmanager, incidents, backups, savedRules, dashboards])
     await topic(clientOf(url))
+  await blindSpots(clientOf(url), url, alertmanagerUrl)
   await trial(clientOf(trialUrl))
 
   // These come last, because they stop scrapes and move shards
@@ -116,6 +117,18 @@ async function incidents(ask: Ask): Promise<void> {
   await ask('GET /api/promhive/incidents/{id}/markdown', { id })
   await ask('GET /api/promhive/incidents/summary', { timezone: 'Europe/Berlin' })
   await ask('GET /api/promhive/incidents/notifications')
+}
+
+async function blindSpots(ask: Ask, url: string, alertmanagerUrl: string): Promise<void> {
+  // The receiver of this alert refuses it
+  await fetch(`${alertmanagerUrl}/api/v2/alerts`, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify([{ labels: { alertname: 'Reminder', severity: 'info' } }]),
+  })
+  await untilData(`${url}/api/promhive/blind-spots`, ({ length }) => length > 0)
+  const { data } = await ask('GET /api/promhive/blind-spots')
+  await ask('POST /api/promhive/blind-spots/{id}/dismiss', { id: data[0].id })
 }
 
 async function backups(ask: Ask): Promise<void> {

@@ -35,8 +35,16 @@ function filesFor(shop: string, directory: string): Record<string, unknown> {
     },
     'rules.yml': { groups: [{ name: 'shop', rules: [exampleRule] }] },
     'alertmanager.yml': {
-      route: { receiver: 'pager', group_by: ['alertname'], group_wait: '0s' },
-      receivers: [{ name: 'pager', webhook_configs: [{ url: `http://${shop}/pager` }] }],
+      route: {
+        receiver: 'pager',
+        group_by: ['alertname'],
+        group_wait: '0s',
+        routes: [{ matchers: ['severity=info'], receiver: 'tickets' }],
+      },
+      receivers: [
+        { name: 'pager', webhook_configs: [{ url: `http://${shop}/pager` }] },
+        { name: 'tickets', webhook_configs: [{ url: `http://${shop}/expired` }] },
+      ],
     },
     'access.yml': { scope_label: 'team', grants: [{ everyone: true, may: ['admin'] }] },
     'bucket.yml': { type: 'FILESYSTEM', config: { directory: `${directory}/bucket` } },
@@ -61,8 +69,10 @@ export async function withExampleServer<T>(use: (server: ExampleServer) => Promi
     const kubernetes = await serveKubernetes(exampleKubernetes())
     cleanups.push(kubernetes.close)
 
-    const shop = createServer((_, response) =>
-      response.setHeader('Content-Type', 'text/plain').end('shop_queue_length 140\n'),
+    const shop = createServer(({ url }, response) =>
+      response
+        .writeHead(url === '/expired' ? 401 : 200, { 'Content-Type': 'text/plain' })
+        .end('shop_queue_length 140\n'),
     )
     await once(shop.listen(0, '127.0.0.1'), 'listening')
     cleanups.push(() => shop.close())

@@ -3,6 +3,7 @@
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { blindSpotRule } from '../../alerting/blind-spots/alert-rule.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
 import { receiverName } from './alertmanager-file.ts'
 import { knownExporters, type Exporter } from './exporters.ts'
@@ -164,7 +165,8 @@ ${serviceRules.join('')}${pushRule}
         annotations:
           summary: '{{ $labels.metric }} has vanished, so the rule {{ $labels.rule }} has no result: the page Rules says more'
           runbook_url: ${runbook('runbook-server#a-metric-has-vanished')}
-`
+
+${blindSpotRule}`
 }
 
 export const heartbeatRules = `# This alert fires while alerting works. alertmanager.yml sends it to a service that notifies you when it stops arriving.

@@ -5,6 +5,8 @@
 // back is `returning` until the old services have Promhive's data, and `returned` until the cleanup has ended.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { manualLink } from '../../../protocols/http/manual.ts'
+import { blindSpotRuleFile } from '../../alerting/blind-spots/alert-rule.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { isRunning } from '../../core/ports/systemd.ts'
 import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible, preparingSteps } from './back.ts'
@@ -106,6 +108,16 @@ async function move(context: Context, recorded: Migration | null, options: Migra
     `\nPromhive runs at ${migration.plan.prometheus.url}. Reload it with: sudo systemctl reload promhive\nTo return: ${backCommand}`,
   )
   context.print(`To free the space of the old data: ${finishCommand}`)
+  context.print(blindSpotOffer(migration.plan.prometheus.url))
+}
+
+/** The move changes no rule, so that it cannot cause a new page. */
+function blindSpotOffer(url: string): string {
+  return `
+Promhive lists blind spots, such as a dead agent or a job that has lost its targets. To be notified of them, let a job
+scrape Promhive itself, and add this file to rule_files (${url.replace(/\/$/, '')}/${manualLink('blind-spots')}):
+
+${blindSpotRuleFile}`
 }
 
 /** Responds to a repeated command after a completed move. */

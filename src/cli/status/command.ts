@@ -1,4 +1,4 @@
-// The command lines of `promhive status` and `promhive check`. Both concern the server that `promhive init` has set up
+// The command lines of `promhive status`, `dismiss` and `check`. All concern the server that `promhive init` has set up
 // in the current directory, or else the service.
 import { Command } from 'commander'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -6,6 +6,7 @@ import { defaultUrl, directoryArguments } from '../init/local-service.ts'
 import { olderSetupAdvice } from '../init/older-setup.ts'
 import { startFile } from '../init/start-file.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
+import type { DismissFlags } from './dismiss.ts'
 import type { StatusFlags } from './status.ts'
 
 export function statusCommand(io: ToolIo): Command {
@@ -16,6 +17,18 @@ export function statusCommand(io: ToolIo): Command {
     .option('--url <url>', 'the server', defaultUrl(io))
     .option('--http.config.file <file>', 'file with the login', '')
     .action(async (flags: StatusFlags) => (await import('./status.ts')).printStatus(flags, io))
+}
+
+export function dismissCommand(io: ToolIo): Command {
+  return new Command('promhive dismiss')
+    .description('Says that what a blind spot misses is gone on purpose. If it returns, it is expected again.')
+    .exitOverride()
+    .showHelpAfterError('Try --help.')
+    .argument('[id...]', 'the ids that `promhive status` shows')
+    .option('--job <job>', 'dismiss all entries with this label job')
+    .option('--url <url>', 'the server', defaultUrl(io))
+    .option('--http.config.file <file>', 'file with the login', '')
+    .action(async (ids: string[], flags: DismissFlags) => (await import('./dismiss.ts')).dismiss(ids, flags, io))
 }
 
 export function checkCommand(io: ToolIo, ended: (code: number) => void): Command {

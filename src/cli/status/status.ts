@@ -1,8 +1,10 @@
 // `promhive status`: what the overview of the web application says, in a few lines. It fails only if the server does
 // not respond.
+import { blindSpotsPath, type BlindSpotsResponse } from '../../../protocols/http/blind-spots.ts'
 import { incidentsPath, type IncidentList, type ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { decodeJsonText } from '../../core/base/text-file.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
@@ -41,6 +43,7 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const firing = await get<IncidentList>(incidentsPath, { state: 'firing', limit: String(shownMax) })
     const undelivered = await get<IncidentList>(incidentsPath, { state: 'firing', undelivered: 'true', limit: '1' })
     const notices = (await get<readonly Notice[] | null>('/api/v1/notifications')) ?? []
+    const blindSpots = await blindSpotsOf(client)
 
     printSection(
       `The server at ${url} is running.`,
@@ -60,12 +63,34 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const failures = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
     printSection(`Alerts: ${firing.total} firing${failures}`, firing.incidents.map(incidentLine), firing.total)
 
+    if (blindSpots !== null && blindSpots.data.length > 0) {
+      const { data, omitted, suggestedRule } = blindSpots
+      const total = data.length + omitted
+      printSection(
+        `Blind spots: ${total}`,
+        data.map(({ id, message }) => `${id} ${message}`),
+        total,
+      )
+      io.print('  If one is gone on purpose: promhive dismiss ID')
+      if (suggestedRule !== undefined) io.print('  No rule alerts on this list. The overview offers one.')
+    }
+
     const { timeZoneData } = await get<RuntimeInfoData>('/api/v1/status/runtimeinfo')
     if (timeZoneData !== undefined) io.print(`Time zone data: ${oneLine(timeZoneData)}`)
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot get the status of ${url}: ${messageOf(thrown)}`, {}, thrown)
   } finally {
     await client.close()
+  }
+}
+
+/** Null for a release before 0.10, which has no such list. */
+async function blindSpotsOf(client: ApiClient): Promise<BlindSpotsResponse | null> {
+  try {
+    return JSON.parse(decodeJsonText(await client.download(blindSpotsPath, {}))) as BlindSpotsResponse
+  } catch (thrown) {
+    if (thrown instanceof PromhiveError && thrown.detail['httpStatus'] === 404) return null
+    throw thrown
   }
 }
 

@@ -20,11 +20,12 @@ export function cluster(argv: readonly string[]): Promise<number> {
 
 /** Runs a command line of `promhive init`, or of a command for the server that it has set up. */
 export async function setup(
-  name: 'init' | 'add' | 'remove' | 'list' | 'status' | 'check',
+  name: 'init' | 'add' | 'remove' | 'list' | 'status' | 'dismiss' | 'check',
   argv: readonly string[],
 ): Promise<number> {
   if (name === 'init') return run((await import('../init/command.ts')).initCommand, argv)
-  if (name === 'status' || name === 'check') return run((await import('../status/command.ts'))[`${name}Command`], argv)
+  if (name === 'status' || name === 'dismiss' || name === 'check')
+    return run((await import('../status/command.ts'))[`${name}Command`], argv)
   return run((await import('../add/command.ts'))[`${name}Command`], argv)
 }
 
@@ -48,7 +49,7 @@ export async function completion(
     import('../init/command.ts'),
   ])
   const { addCommand, listCommand, removeCommand } = await import('../add/command.ts')
-  const { checkCommand, statusCommand } = await import('../status/command.ts')
+  const { checkCommand, dismissCommand, statusCommand } = await import('../status/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   return run(
     (io, ended) =>
@@ -58,6 +59,7 @@ export async function completion(
         remove: removeCommand(io),
         list: listCommand(io),
         status: statusCommand(io),
+        dismiss: dismissCommand(io),
         check: checkCommand(io, ended),
         join: joinCommand(io),
         migrate: migrateCommand(),

@@ -34,6 +34,7 @@ export const serveHelp: CommandHelp = {
     { title: 'Limits of memory and series', prefixes: ['auto-gomemlimit', 'storage.limits.'], guide: 'limits.md' },
     { title: 'Queries', prefixes: ['query.', 'web.search.', 'web.metadata.'] },
     { title: 'Rules and alerts', prefixes: ['rules.', 'alertmanager.notification-', 'alertmanager.drain-'] },
+    { title: 'Blind spots', prefixes: ['blind-spots.'], guide: 'blind-spots.md' },
     { title: 'Incidents', prefixes: ['incidents.'], guide: 'incidents.md' },
     { title: 'Embedded Alertmanager', prefixes: ['alertmanager.', 'web.enable-silences'], guide: 'alertmanager.md' },
     { title: 'Embedded Pushgateway', prefixes: ['pushgateway.'], guide: 'pushgateway.md' },

@@ -44,6 +44,7 @@ export type BackendDependencies = ReadDependencies &
     dashboardMaps: () => DashboardFiles | null
     documents: DashboardDependencies['documents']
     admin: () => ApiBackend['admin']
+    blindSpots: () => ApiBackend['blindSpots']
     useRecorder: () => MetricUseDependencies['recorder']
   }>
 
@@ -88,6 +89,10 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     backtests: backtestBackend(deps),
     diagnose: (request, signal) => diagnoseQuery(deps, request, signal),
     incidents: incidentsBackend(deps, series),
+    blindSpots: {
+      list: (scope) => deps.blindSpots().list(scope),
+      dismiss: (id, scope) => deps.blindSpots().dismiss(id, scope),
+    },
     status: statusBackend(deps),
     admin: {
       deleteSeries: (selectors, startMs, endMs) => {

@@ -63,6 +63,8 @@ import type { QueryFunction } from '../../alerting/rules/querying.ts'
 import { tenantsOf } from '../../core/model/scope.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 import { batchCostMax } from '../../storage/query/rule-vectors.ts'
+import { deadRule } from '../../alerting/blind-spots/dead-rules.ts'
+import type { BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { TargetPorts } from '../../core/ports/outside.ts'
 import type { Queryable } from '../../storage/query/queryable.ts'
 
@@ -210,7 +212,14 @@ export function createRules(
     notifier,
     pauses,
     store,
-  }: Readonly<{ queries: QueryService; notifier: Notifier<RelabelRule>; pauses: Pauses; store: RuleStore }>,
+    blindSpots,
+  }: Readonly<{
+    queries: QueryService
+    notifier: Notifier<RelabelRule>
+    pauses: Pauses
+    store: RuleStore
+    blindSpots: BlindSpotRecords
+  }>,
 ): RuleManager {
   const { clock, metrics, logger } = ports
   const query: QueryFunction = (...request) => queries.ruleQuery(...request)
@@ -234,6 +243,8 @@ export function createRules(
       reads: (signal) => selectorReads(shards, signal),
       lookbackMs: flags['query.lookback-delta'],
       readsRemote: () => loaded().config.remoteRead.some(({ readRecent }) => readRecent),
+      expectAfterMs: flags['blind-spots.expect-after'],
+      isWaived: (group, rule, metric) => blindSpots.isWaived(deadRule(group, rule, { metric })),
     },
     appender: storage.appender,
     alertBytes: alertBytes(memory),

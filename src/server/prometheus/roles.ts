@@ -43,6 +43,8 @@ import {
 } from './role-parts.ts'
 import type { Discovered } from '../../replication/setup/node-setup.ts'
 import { ruleSlots } from '../../analysis/incidents/rule-slots.ts'
+import { BlindSpotChecks } from '../blind-spots/checks.ts'
+import { BlindSpots } from '../blind-spots/list.ts'
 import { DurableRuleStore } from '../rule-store.ts'
 import type { Settings } from './settings.ts'
 import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
@@ -66,6 +68,9 @@ export class Roles {
   readonly #rules: RuleManager
   /** Keeps the alerts of rules across restarts and moves between nodes. */
   readonly ruleStore: DurableRuleStore
+  readonly blindSpots: BlindSpots
+  /** Null in an agent, which cannot read its samples. */
+  readonly blindSpotChecks: BlindSpotChecks | null
   readonly #scrapes: ScrapeManager
   /** Finds jobs whose targets other nodes reach and this one does not; null outside a hive. */
   readonly #reach: ReachCheck | null
@@ -115,11 +120,14 @@ export class Roles {
     this.#notifier = createNotifier(context)
     this.#pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
     this.#membership = hive?.membership ?? null
+    this.blindSpots = new BlindSpots(context)
+    const { records } = this.blindSpots.store
     const store = (this.ruleStore = new DurableRuleStore({
       ...ports,
       logger: logger.child({ component: 'rule manager' }),
       dataDirectory: settings.dataDirectory,
       incidents: ports.incidents?.recorder,
+      companions: [this.blindSpots.store],
       hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
       // `unseen` lists the jobs whose discovery has not reported yet, or keeps failing
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
@@ -131,8 +139,16 @@ export class Roles {
     if (ports.incidents !== undefined)
       ports.incidents.ruleSlots = () => (hiveSupports(hive, 'ruleRecords') ? slots : null)
 
-    this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
+    this.#rules = createRules(context, {
+      queries: this.queries,
+      notifier: this.#notifier,
+      pauses: this.#pauses,
+      store,
+      blindSpots: records,
+    })
     this.#scrapes = createScrapes(context, this.#pauses, (isStored) => store.noteScrape(isStored))
+    const checked = { records, queries: this.queries, rules: this.#rules, scrapes: this.#scrapes, ruleStore: store }
+    this.blindSpotChecks = settings.isAgent ? null : new BlindSpotChecks(context, checked)
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
     this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) =>
       (this.requestEveryone ?? requestOwn)(channel, request),
@@ -258,6 +274,7 @@ export class Roles {
   start(): void {
     this.ruleStore.start()
     this.#rules.start()
+    this.blindSpotChecks?.start()
     this.#ownAlertmanager?.rulesStarted(this.#loaded.config.global.evaluationIntervalMs)
   }
 
@@ -265,12 +282,14 @@ export class Roles {
     this.#isStopped = true
     this.#membership?.endWork?.()
     this.#reach?.stop()
+    this.blindSpotChecks?.stop()
     this.#scrapeDiscovery.stop()
     this.#notifyDiscovery.stop()
     this.ruleStore.endWork()
     await this.#scrapes.stop()
     await this.#rules.stop()
     await this.ruleStore.close()
+    await this.blindSpots.store.close()
     await Promise.all([this.#notifier.stop(), this.#remoteWrite.stop()])
     const late = await this.runtime.stop(stopDeadlineMs)
     if (late.length > 0) this.#logger.warn({ actors: late }, 'Actors had to be cut short')

@@ -321,6 +321,7 @@ export class Server {
 
     const roles = createRoles(context, history)
     receiverAppender.onSamples = () => roles.ruleStore.noteReceived()
+    receiverAppender.onSeries = (labels) => roles.blindSpotChecks?.noteReceived(labels)
     limitThreadCaches(settings.memory, storage.workers.count)
 
     // After a deletion, the receivers release idle series, so that deleted ones stop counting against the limits
@@ -540,6 +541,7 @@ export class Server {
       storage: () => opened(this.#opened).storage,
       replay: () => opening.replay,
       queries: () => opened(this.#opened).roles.queries,
+      blindSpots: () => opened(this.#opened).roles.blindSpots,
       admin: () => opened(this.#opened).admin,
       useRecorder: () => opened(this.#opened).useRecorder,
       cluster: member?.backend(request, () => this.#setupWarnings) ?? null,

@@ -3,23 +3,34 @@
 // The checks find rules that cannot fire because their selectors match nothing. `isCheck` keeps these reads from
 // counting as a use of the metrics, and lets a limited read return any of the matching series.
 import type { Cancellation } from '../../core/base/cancel.ts'
-import type { SeriesReads } from '../../alerting/rules/selectors/stored-series.ts'
+import type { LastSampleReads, SeriesReads } from '../../alerting/rules/selectors/stored-series.ts'
+import { isStale } from '../../core/model/staleness.ts'
 import { Read, type Queryable } from './queryable.ts'
 
 export function selectorReads(queryable: Queryable, signal: Cancellation): SeriesReads {
-  // A partial response would suggest that a series does not exist
-  const complete = async <T>(work: (read: Read) => Promise<T>): Promise<T> => {
-    const read = new Read(signal)
-    const result = await work(read)
-    read.check({ partialResponse: false })
-    return result
-  }
   return {
-    labelTexts: (name, selection) => complete((read) => queryable.labelTexts(name, selection, read)),
-    series: (selection) => complete((read) => queryable.series({ ...selection, isCheck: true }, read)),
+    labelTexts: (name, selection) => complete(signal, (read) => queryable.labelTexts(name, selection, read)),
+    series: (selection) => complete(signal, (read) => queryable.series({ ...selection, isCheck: true }, read)),
     latest: async (selection) =>
-      (await complete((read) => queryable.latest({ ...selection, isCheck: true }, read))).flatMap(
+      (await complete(signal, (read) => queryable.latest({ ...selection, isCheck: true }, read))).flatMap(
         ({ labels, times, values }) => labels.map((one, i) => ({ labels: one, timeMs: times[i]!, value: values[i]! })),
       ),
   }
+}
+
+/** Reads the newest sample of each series, even if it is a staleness marker. */
+export function lastSampleReads(queryable: Queryable, signal: Cancellation): LastSampleReads {
+  return async (matchers, startMs, endMs) =>
+    (await complete(signal, (read) => queryable.lastFloats({ matchers, startMs, endMs }, read))).flatMap(
+      ({ labels, times, values }) =>
+        labels.map((one, i) => ({ labels: one, timeMs: times[i]!, isMarker: isStale(values[i]!) })),
+    )
+}
+
+/** Rejects a partial response, which would suggest that a series does not exist. */
+async function complete<T>(signal: Cancellation, work: (read: Read) => Promise<T>): Promise<T> {
+  const read = new Read(signal)
+  const result = await work(read)
+  read.check({ partialResponse: false })
+  return result
 }

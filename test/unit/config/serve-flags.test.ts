@@ -136,6 +136,7 @@ it.each([
   [['--storage.agent.path=x'], 'The following flag(s) can only be used in agent mode: ["--storage.agent.path"]', 3],
   [['--auto-gomemlimit.ratio=2'], '--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1],
   [['--incidents.max-size=0'], '--incidents.max-size must be at least 1MB.', 1],
+  [['--blind-spots.expect-after=0'], '--blind-spots.expect-after must be greater than 0.', 1],
   [['--incidents.retention=0'], '--incidents.retention must be greater than 0.', 1],
   [['--web.search.max-limit=-1'], '--web.search.max-limit must be non-negative; got -1 (use 0 to disable the cap)', 1],
   [

@@ -15,9 +15,15 @@ export type SelectorNeed = Readonly<{ kind: 'selector'; matchers: readonly Match
 export type SeriesNeed = SelectorNeed | Readonly<{ kind: 'all' | 'any'; parts: readonly SeriesNeed[] }>
 
 export const vanishedMetricsName = 'promhive_rule_metric_vanished'
+export const blindSpotMetricName = 'promhive_blind_spot'
 
 /** These have series only while something is wrong. */
-export const usuallyEmpty: ReadonlySet<string> = new Set(['ALERTS', 'ALERTS_FOR_STATE', vanishedMetricsName])
+export const usuallyEmpty: ReadonlySet<string> = new Set([
+  'ALERTS',
+  'ALERTS_FOR_STATE',
+  vanishedMetricsName,
+  blindSpotMetricName,
+])
 const nothing: SeriesNeed = { kind: 'all', parts: [] }
 
 /**

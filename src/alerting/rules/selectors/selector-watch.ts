@@ -1,6 +1,7 @@
 // Follows one selector, which any number of rules may share, and decides when it is checked again.
 import type { EmptySelector } from '../../../../protocols/bus/status.ts'
 import { diagnose, selectorText, stillHolds, type Diagnosis } from './diagnosis.ts'
+import { findRegression, vanishedMetric, type Regression } from './regression.ts'
 import type { Selector, StoredSeries } from './stored-series.ts'
 import { lackingSource, type ExpectedSource } from './vanishing.ts'
 
@@ -10,18 +11,28 @@ const diagnosisAgeMsMax = 3 * 3_600_000
 const backoff = 3
 
 /** Times are monotonic. */
-type Emptiness = Readonly<{ sinceMs: number; diagnosis: Diagnosis; expiresMs: number; lacking: ExpectedSource | null }>
+type Emptiness = Readonly<{
+  sinceMs: number
+  diagnosis: Diagnosis
+  expiresMs: number
+  lacking: ExpectedSource | null
+  /** A cause other than a vanished metric. */
+  regression: Regression | null
+}>
 
 export class SelectorWatch {
   readonly selector: Selector
+  readonly #expectAfterMs: number
   /** The monotonic time of the next check. */
   dueMs = 0
   /** Null while the selector has series, and before the first check. */
   #empty: Emptiness | null = null
   #failingSinceMs: number | null = null
 
-  constructor(selector: Selector) {
+  /** @param expectAfterMs for how long a label must have existed, for its loss to count. */
+  constructor(selector: Selector, expectAfterMs: number) {
     this.selector = selector
+    this.#expectAfterMs = expectAfterMs
   }
 
   /**
@@ -47,15 +58,31 @@ export class SelectorWatch {
     const known = this.#empty
     // The evidence for a vanished metric does not expire, because retention may remove the samples
     const isFresh = known !== null && (monotonicMs < known.expiresMs || known.lacking !== null)
-    if (isFresh && (await stillHolds(stored, known.diagnosis)))
-      return { ...known, lacking: await lackingSource(stored, known.diagnosis.sources) }
+    if (isFresh && (await stillHolds(stored, known.diagnosis))) {
+      const { diagnosis } = known
+      // A selector such as `code="500"` may have been empty all along, and then lose its label
+      const mayHaveLostLabel = known.regression === null && diagnosis.reason === 'labels'
+      const regression = mayHaveLostLabel
+        ? await findRegression(stored, this.selector, diagnosis, this.#expectAfterMs)
+        : known.regression
+      return { ...known, lacking: await lackingSource(stored, diagnosis.sources), regression }
+    }
     if (await stored.isCurrent(this.selector)) return null
     const sinceMs = known?.sinceMs ?? monotonicMs
     const diagnosis = await diagnose(stored, this.selector)
     // Whether a metric has a new name shows only when its targets have been scraped again
     const validMs = diagnosis.reason === 'ended' ? backoff * (monotonicMs - sinceMs) : Infinity
     const expiresMs = monotonicMs + Math.min(validMs, diagnosisAgeMsMax)
-    return { sinceMs, diagnosis, expiresMs, lacking: await lackingSource(stored, diagnosis.sources) }
+    const lacking = await lackingSource(stored, diagnosis.sources)
+    const regression = await findRegression(stored, this.selector, diagnosis, this.#expectAfterMs)
+    return { sinceMs, diagnosis, expiresMs, lacking, regression }
+  }
+
+  /** Why the selector no longer works; null if it does, never did, or may be empty for a good reason. */
+  get regression(): Regression | null {
+    if (this.#empty === null) return null
+    const { lacking, regression } = this.#empty
+    return lacking === null ? regression : vanishedMetric(this.selector, lacking)
   }
 
   /**

@@ -21,6 +21,10 @@ export interface SeriesReads {
   latest(selection: Selection): Promise<readonly InstantSample[]>
 }
 
+export type LastSample = Readonly<{ labels: Labels; timeMs: number; isMarker: boolean }>
+/** The newest sample of each series, even if it is a staleness marker. Rejects like `SeriesReads`. */
+export type LastSampleReads = (selector: Selector, startMs: number, endMs: number) => Promise<readonly LastSample[]>
+
 export type StoredSeriesOptions = Readonly<{
   nowMs: number
   lookbackMs: number

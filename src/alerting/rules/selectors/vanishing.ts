@@ -30,7 +30,7 @@ const sampledScrapes = 16
 /** How many of a selector's former series, jobs and targets of a job are examined. */
 const examinedMax = { series: 200, jobs: 3, instances: 3 } as const
 
-const countsFailures =
+export const countsFailures =
   /(^|_)(errs?|errors?|exceptions?|fail[a-z]*|panics?|timeouts?|drop(s|ped)|refus[a-z]+|reject[a-z]+|evict[a-z]+|discard[a-z]+)(_|$)/i
 /** Exporters such as those for MySQL and probes stay up while their subject is down, but omit its metrics. */
 const healthNames = 'up|probe_success|[a-z0-9]+_up'

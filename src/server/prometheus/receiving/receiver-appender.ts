@@ -6,6 +6,8 @@ import type { Appender } from '../../../core/model/appender.ts'
 export class ReceiverAppender implements Appender {
   /** Called for each batch of received samples. */
   onSamples: () => void = () => {}
+  /** Called with the label bytes of each series that is opened. */
+  onSeries: (labels: Uint8Array) => void = () => {}
   #storage: Appender | null = null
 
   connect(storage: Appender): void {
@@ -19,9 +21,14 @@ export class ReceiverAppender implements Appender {
 
   admit = (): void => this.#storage?.admit?.()
   open: Appender['open'] = (labels, isExempt) => this.#connected().open(labels, isExempt)
-  openBytes: Appender['openBytes'] = (labels) => this.#connected().openBytes(labels)
   isRefused: Appender['isRefused'] = (handle) => this.#connected().isRefused(handle)
   release: Appender['release'] = (handle) => this.#connected().release(handle)
+
+  openBytes: Appender['openBytes'] = (labels) => {
+    const handle = this.#connected().openBytes(labels)
+    this.onSeries(labels)
+    return handle
+  }
 
   append: Appender['append'] = (batch) => {
     const storage = this.#connected()

@@ -23,6 +23,7 @@ import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './writes/write-routes.ts'
 import type { CardinalityBackend } from './usage/cardinality-routes.ts'
 import type { StorageBackend } from './usage/storage-routes.ts'
+import type { BlindSpotsBackend } from './rules/blind-spot-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
 import type { DocumentsBackend } from './rules/saved-document-routes.ts'
 
@@ -40,6 +41,7 @@ export interface ApiBackend {
   readonly backtests: BacktestBackend
   readonly diagnose: DiagnosisBackend
   readonly incidents: IncidentsBackend
+  readonly blindSpots: BlindSpotsBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend
   readonly storage: StorageBackend

@@ -21,6 +21,7 @@ import { federateRoute, federationCounters } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
 import { changesRoute } from './rules/changes-route.ts'
 import { diagnosisRoute } from './rules/diagnosis-route.ts'
+import { blindSpotRoutes } from './rules/blind-spot-routes.ts'
 import { incidentRoutes } from './rules/incident-routes.ts'
 import { manageRoutes } from './manage-routes.ts'
 import { notices, type Notifications } from './notifications.ts'
@@ -242,6 +243,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(backtestRoutes),
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),
+    ...blindSpotRoutes(edge.backend),
     ...orderRoutes(edge),
     ...backupRoutes(edge),
     ...rulerRoutes(edge),

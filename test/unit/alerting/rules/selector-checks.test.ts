@@ -33,6 +33,7 @@ function start(group, { others = [], intervalMs = 100, readsRemote = false, diag
   const checks = new SelectorChecks({
     reads: () => ({}),
     readsRemote: () => readsRemote,
+    isWaived: () => false,
     lookbackMs: 300,
     features: allFeatures,
     clock,

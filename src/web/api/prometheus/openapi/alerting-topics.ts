@@ -1,4 +1,4 @@
-// Describes the paths for incidents, and those that Promhive adds to the Alertmanager.
+// Describes the paths for incidents and blind spots, and those that Promhive adds to the Alertmanager.
 //
 // The OpenAPI document and docs/reference/api.md are generated from these topics. `needs` is a flag that a path
 // requires, `data` is JSON in the envelope of /api/v1, and `typeNamed` refers to a type in protocols/http/.
@@ -92,6 +92,32 @@ export const incidents: ApiTopic = {
       summary: 'Export an incident as Markdown',
       parameters: [incidentId, timezone],
       response: data(text),
+    },
+  ],
+}
+
+export const blindSpots: ApiTopic = {
+  title: 'Blind spots',
+  description:
+    'A blind spot is something that the server should watch and does not, or a receiver that it cannot notify.',
+  guide: 'blind-spots.md',
+  operations: [
+    {
+      methods: ['GET'],
+      path: '/api/promhive/blind-spots',
+      right: 'read',
+      summary: 'List blind spots',
+      description: 'Lists up to 100 of each kind. `omitted` counts the rest.',
+      response: bareJson(typeNamed('BlindSpotsResponse')),
+    },
+    {
+      methods: ['POST'],
+      path: '/api/promhive/blind-spots/:id/dismiss',
+      right: 'silence',
+      summary: 'Dismiss a blind spot',
+      description: 'Says that its subject is gone on purpose. Responds with 404 if it is not listed.',
+      parameters: [inPath('id', 'The `id` of a blind spot.')],
+      response: data(typeNamed('BlindSpot')),
     },
   ],
 }

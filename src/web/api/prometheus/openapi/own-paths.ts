@@ -1,6 +1,6 @@
 // Promhive's own part of the OpenAPI document.
 import { integer, record, ref, text, type Schema } from '../openapi-schemas.ts'
-import { alertmanager, incidents } from './alerting-topics.ts'
+import { alertmanager, blindSpots, incidents } from './alerting-topics.ts'
 import { dashboards, savedRules } from './document-topics.ts'
 import { backups, hive, status, targetsAndRules } from './operating-topics.ts'
 import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-operation.ts'
@@ -17,6 +17,7 @@ export const ownTopics: readonly ApiTopic[] = [
   diskSpace,
   backtests,
   incidents,
+  blindSpots,
   alertmanager,
   savedRules,
   dashboards,

@@ -1,0 +1,55 @@
+// The entries of the file rule-state/blind-spots, which the nodes of a hive also send each other. They have the framing
+// of rule-records.ts, and may likewise come in any order and more than once.
+//
+// A record follows one subject, such as a sender, a job or a rule:
+//
+//   new ──▶ expected ──▶ missing ──▶ open ──▶ dismissed        any state ──▶ ended
+//              ▲────────────┴──────────┴──────────┘ it returns
+import type { Labels } from '../../src/core/model/labels.ts'
+import type { Matcher } from '../../src/core/model/matcher.ts'
+import type { BlindSpotKind } from '../http/blind-spots.ts'
+import { decodeChecked, encodeChecked } from './rule-records.ts'
+
+/** What the list and the metric say about a blind spot. */
+export type Report = Readonly<{
+  /** A short name for the title of a notification. Entries with the same kind and subject share an alert. */
+  subject: string
+  message: string
+  /** Another metric that shows the same fault, so that an existing alert may already report it. */
+  alsoShownBy?: 'vanished-metric' | 'up'
+  /** Of a dead rule. It is repaired when one of the selectors has series. */
+  rule?: Readonly<{ id: string; repairedBy: readonly (readonly Matcher[])[] }>
+}>
+
+export type SubjectState =
+  /** Present, but not yet for long enough to be missed. */
+  | Readonly<{ state: 'new' | 'expected' }>
+  /** One node misses it. Any node that still sees it makes it expected again. */
+  | Readonly<{ state: 'missing'; sinceMs: number }>
+  | Readonly<{ state: 'open' | 'dismissed'; sinceMs: number; report: Report }>
+
+type RecordHead = Readonly<{
+  id: string
+  kind: BlindSpotKind
+  /** Of two records with the same id, the higher version wins. It is the wall time, or one more than the last. */
+  version: number
+}>
+
+export type SubjectRecord = RecordHead &
+  SubjectState &
+  Readonly<{
+    labels: Labels
+    firstSeenMs: number
+    /** The node of a hive that has last observed the subject; null for a server that is alone. */
+    node: number | null
+  }>
+export type ReportedRecord = SubjectRecord & Readonly<{ state: 'open' | 'dismissed' }>
+
+/** Keeps older versions on other nodes from bringing the subject back. */
+export type EndedRecord = RecordHead & Readonly<{ state: 'ended'; expiresMs: number }>
+
+export type BlindSpotRecord = SubjectRecord | EndedRecord
+
+export const encodeBlindSpotRecord = (record: BlindSpotRecord): Uint8Array => encodeChecked(record)
+/** @param message without its length. Throws if it is damaged. */
+export const decodeBlindSpotRecord = (message: Uint8Array): BlindSpotRecord => decodeChecked(message) as BlindSpotRecord

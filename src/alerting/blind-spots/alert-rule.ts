@@ -1,0 +1,26 @@
+// The alert on the list of blind spots. `promhive init` writes it, and the list offers it to other installations.
+import { manualLink } from '../../../protocols/http/manual.ts'
+import { blindSpotMetricName } from '../rules/selectors/needs.ts'
+
+/** One item of `rules`, indented for its place in a rule file. */
+export const blindSpotRule = `      - alert: BlindSpot
+        # covered_by names another rule that already reports the entry
+        expr: max by (kind, subject, since) (${blindSpotMetricName}{covered_by=""})
+        for: 5m
+        keep_firing_for: 10m # a receiver that fails now and then notifies only once
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ if eq $labels.kind "silent-sender" }}No samples arrive from {{ $labels.subject }}
+            {{- else if eq $labels.kind "empty-job" }}The {{ $labels.subject }} has lost all its targets
+            {{- else if eq $labels.kind "unscraped-target" }}No node scrapes {{ $labels.subject }}
+            {{- else if eq $labels.kind "dead-rule" }}The rule {{ $labels.subject }} can no longer have a result
+            {{- else }}Notifications to {{ $labels.subject }} are not delivered{{ end }}: the overview says more
+          runbook_url: '{{ $externalURL }}/${manualLink('runbook-server#there-is-a-blind-spot')}'
+`
+
+export const blindSpotRuleFile = `groups:
+  - name: blind-spots
+    rules:
+${blindSpotRule}`

@@ -1,0 +1,68 @@
+// Finds scrape jobs that have had targets, and have none. Each node of a hive checks its own service discovery, and a
+// job is empty only if no node objects.
+import { labelValue, quote, type Labels } from '../../core/model/labels.ts'
+import { subjectId, type BlindSpotRecords, type Subject } from './records.ts'
+import type { Round } from './round.ts'
+
+/** A job has the label `job`. A file of `promhive add` counts as a job too, and also has `file`. */
+export type ScrapeJobs = Readonly<{
+  withTargets: readonly Labels[]
+  /** False once a user has removed the job, its file or its static targets. */
+  isConfigured: (job: Labels) => boolean
+}>
+
+export class EmptyJobs {
+  readonly #records: BlindSpotRecords
+  /** By id: since when a job has had targets without a break. */
+  #presentSinceMs = new Map<string, number>()
+
+  constructor(records: BlindSpotRecords) {
+    this.#records = records
+  }
+
+  check({ withTargets, isConfigured }: ScrapeJobs, round: Round): void {
+    const records = this.#records
+    this.#notePresent(withTargets, round)
+
+    const names = new Set(withTargets.map((labels) => labelValue(labels, 'job')))
+    for (const record of records.subjects('empty-job')) {
+      if (this.#presentSinceMs.has(record.id)) continue
+      if (!isConfigured(record.labels)) {
+        if (round.mayForget(record)) records.end(record)
+      } else if (names.has(labelValue(record.labels, 'job'))) {
+        // Another file still has targets of this job
+        if (record.state !== 'expected') records.set(record, { state: 'expected' })
+      } else if (!round.isSteady) continue
+      else if (record.state === 'expected') records.set(record, { state: 'missing', sinceMs: round.nowMs })
+      // A rollout may end all pods before it starts new ones
+      else if (record.state === 'missing' && round.nowMs - record.sinceMs >= round.lookbackMs) this.#open(record)
+    }
+  }
+
+  #notePresent(jobs: readonly Labels[], { nowMs, expectAfterMs }: Round): void {
+    const before = this.#presentSinceMs
+    this.#presentSinceMs = new Map()
+    for (const labels of jobs) {
+      const job: Subject = { id: subjectId('empty-job', labels), kind: 'empty-job', labels }
+      const sinceMs = before.get(job.id) ?? nowMs
+      this.#presentSinceMs.set(job.id, sinceMs)
+
+      const state = this.#records.get(job)?.state ?? 'ended'
+      const isExpected = state !== 'ended' || nowMs - sinceMs >= expectAfterMs
+      if (isExpected && state !== 'expected') this.#records.set(job, { state: 'expected' })
+    }
+  }
+
+  #open(job: Subject): void {
+    const subject = `job ${quote(labelValue(job.labels, 'job'))}`
+    const file = labelValue(job.labels, 'file')
+    const advice =
+      file === ''
+        ? 'The page Service discovery shows what is found and dropped. Remove the job or dismiss this entry if that is on purpose.'
+        : `Its file ${file} is empty. Restore or delete that file.`
+    this.#records.open(job, {
+      subject,
+      message: `The ${subject} has lost all its targets, so its alerts cannot fire. ${advice}`,
+    })
+  }
+}

@@ -1,0 +1,58 @@
+// Lists the faults that other parts already track: targets that no node scrapes, and receivers that fail.
+import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
+import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
+import { labelsFromObject, quote, withLabel, type Labels } from '../../core/model/labels.ts'
+import { subjectId, type BlindSpotRecords, type Subject } from './records.ts'
+import type { Round } from './round.ts'
+
+export type Fault = Readonly<{ labels: Labels; report: Report }>
+
+/** `reason` is a clause, and `advice` a sentence without its full stop. */
+type UnscrapedTarget = Readonly<{
+  job: string
+  instance: string
+  reason: string
+  advice: string
+  isRecordedDown: boolean
+}>
+/** `owner` is the tenant of a saved configuration. */
+type FailingIntegration = Readonly<{ owner: string | null; receiver: string; integration: string }>
+
+/** Makes the entries of a kind follow the faults that this node knows. A dismissal lasts as long as its fault. */
+export function listFaults(
+  records: BlindSpotRecords,
+  kind: BlindSpotKind,
+  faults: readonly Fault[],
+  round: Round,
+): void {
+  const ids = new Set<string>()
+  for (const { labels, report } of faults) {
+    const subject: Subject = { id: subjectId(kind, labels), kind, labels }
+    ids.add(subject.id)
+    records.open(subject, report)
+  }
+  for (const record of records.subjects(kind)) if (!ids.has(record.id) && round.mayForget(record)) records.end(record)
+}
+
+export function unscrapedTarget({ job, instance, reason, advice, isRecordedDown }: UnscrapedTarget): Fault {
+  const subject = `${instance} of job ${quote(job)}`
+  const report = { subject, message: `Nobody scrapes ${subject}: ${reason}. ${advice}.` }
+  return {
+    labels: labelsFromObject({ job, instance }),
+    report: isRecordedDown ? { ...report, alsoShownBy: 'up' } : report,
+  }
+}
+
+/** The message leaves out the error, which may quote alerts of any tenant. */
+export function failingReceiver({ owner, receiver, integration }: FailingIntegration, tenantLabel: string): Fault {
+  const labels = labelsFromObject({ receiver, integration })
+  const hasTenant = owner !== null && owner !== '' && tenantLabel !== ''
+  const subject = `${integration} of receiver ${quote(receiver)}${hasTenant ? ` of ${quote(owner)}` : ''}`
+  return {
+    labels: hasTenant ? withLabel(labels, tenantLabel, owner) : labels,
+    report: {
+      subject,
+      message: `Notifications to ${subject} are not delivered. The page Notifications shows the error under Receivers. Correct it, and send a test there.`,
+    },
+  }
+}

@@ -1,0 +1,85 @@
+// Shows the open blind spots as a list and as metrics, both within the same limit.
+import type { Report, ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import { blindSpotKinds, blindSpotsPerKindMax, type BlindSpot } from '../../../protocols/http/blind-spots.ts'
+import type { MetricFamily } from '../../core/base/metrics.ts'
+import { compareText, labelsFromObject, labelsToObject, type Labels } from '../../core/model/labels.ts'
+import type { RuleGroup } from '../rules/options.ts'
+import { blindSpotMetricName, vanishedMetricsName } from '../rules/selectors/needs.ts'
+
+/** The names of the alerting rules that report the list itself, or a fault that is also in the list. */
+export type ExistingAlerts = Readonly<Record<'list' | NonNullable<Report['alsoShownBy']>, string | undefined>>
+
+export function existingAlerts(groups: readonly RuleGroup[]): ExistingAlerts {
+  // The rules of tenants do not notify the operator
+  const alerts = groups
+    .flatMap(({ owner, rules }) => (owner === undefined ? rules : []))
+    .filter(({ kind }) => kind === 'alert')
+  const nameOf = (pattern: RegExp): string | undefined => alerts.find(({ expr }) => pattern.test(expr))?.name
+  return {
+    list: nameOf(new RegExp(`\\b${blindSpotMetricName}\\b`)),
+    'vanished-metric': nameOf(new RegExp(`\\b${vanishedMetricsName}\\b`)),
+    // A rule that selects some jobs, or counts their targets, may not fire for the target in question
+    up: nameOf(/^\s*up(\{job!="[^"]*"\})?\s*==\s*0\s*$/),
+  }
+}
+
+/** The entries that are shown, in their order. */
+export function withinLimit(records: readonly ReportedRecord[]): ReportedRecord[] {
+  const byKind = Map.groupBy(records.toSorted(oldestFirst), ({ kind }) => kind)
+  return blindSpotKinds.flatMap((kind) => fairShare(byKind.get(kind) ?? []).sort(oldestFirst))
+}
+
+const oldestFirst = (a: ReportedRecord, b: ReportedRecord): number => a.sinceMs - b.sinceMs || compareText(a.id, b.id)
+
+/** Takes entries from each alert in turn, the newest first, so that a dead site cannot hide the next fault. */
+function fairShare(records: readonly ReportedRecord[]): ReportedRecord[] {
+  const alerts = Map.groupBy(records, ({ sinceMs, report }) => `${sinceMs} ${report.subject}`)
+  return [...alerts.values()]
+    .reverse()
+    .flatMap((ofAlert) => ofAlert.map((record, turn) => ({ record, turn })))
+    .sort((a, b) => a.turn - b.turn)
+    .slice(0, blindSpotsPerKindMax)
+    .map(({ record }) => record)
+}
+
+export function entryOf({ id, kind, labels, sinceMs, report }: ReportedRecord): BlindSpot {
+  return { id, kind, labels: labelsToObject(labels), since: new Date(sinceMs).toISOString(), message: report.message }
+}
+
+export function blindSpotMetrics(records: readonly ReportedRecord[], alerts: ExistingAlerts): MetricFamily[] {
+  const shown = withinLimit(records)
+  const countOf = (some: readonly ReportedRecord[], kind: string) =>
+    some.filter((record) => record.kind === kind).length
+  return [
+    {
+      name: blindSpotMetricName,
+      help: 'Is 1 for each blind spot, by kind, id and subject. Senders that fell silent together have the same label since. covered_by names another alerting rule that reports the entry.',
+      kind: 'gauge',
+      samples: shown.map((record) => ({ suffix: '', labels: metricLabels(record, alerts), value: 1 })),
+    },
+    {
+      name: 'promhive_blind_spots_omitted',
+      help: 'Number of blind spots of each kind beyond the limit of the list and of promhive_blind_spot.',
+      kind: 'gauge',
+      samples: blindSpotKinds.map((kind) => ({
+        suffix: '',
+        labels: ['kind', kind],
+        value: countOf(records, kind) - countOf(shown, kind),
+      })),
+    },
+  ]
+}
+
+/** The entry's own labels are left out, because `job` and `instance` would collide with those of the scrape. */
+function metricLabels({ id, kind, sinceMs, report }: ReportedRecord, alerts: ExistingAlerts): Labels {
+  const coveredBy = report.alsoShownBy && alerts[report.alsoShownBy]
+  // Without `since`, a second site would not notify while the same jobs of a first one are silent
+  const since = kind === 'silent-sender' && new Date(sinceMs).toISOString().replace(/\.\d+/, '')
+  return labelsFromObject({
+    id,
+    kind,
+    subject: report.subject,
+    ...(since && { since }),
+    ...(coveredBy && { covered_by: coveredBy }),
+  })
+}

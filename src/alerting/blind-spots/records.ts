@@ -1,0 +1,143 @@
+// Records what is expected, which blind spots are open, and which were dismissed. A query such as
+// `x offset 1h unless x` was rejected, because it forgets a dead machine after an hour, and resolves its alert.
+import type {
+  BlindSpotRecord,
+  Report,
+  ReportedRecord,
+  SubjectRecord,
+  SubjectState,
+} from '../../../protocols/bus/blind-spot-records.ts'
+import { blindSpotKinds, type BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
+import { sha256Hex } from '../../core/base/digests.ts'
+import { labelsKey, type Labels } from '../../core/model/labels.ts'
+
+/** Something that is watched, such as a sender, a job or a rule. */
+export type Subject = Readonly<{ id: string; kind: BlindSpotKind; labels: Labels }>
+
+export type RecordsDependencies = Readonly<{
+  nowMs: () => number
+  /** The number of this node; null outside a hive. */
+  node: number | null
+  /** Stores a changed record, and sends it to the other nodes. */
+  publish: (record: BlindSpotRecord) => void
+  isExempt: (subject: Subject) => boolean
+}>
+
+const dayMs = 86_400_000
+/** A node that is down for longer may bring back an entry that has ended. */
+const reportedLifetimeMs = 90 * dayMs
+/** Every replaced pod leaves such a record. If one comes back, its subject is only checked again. */
+const unreportedLifetimeMs = dayMs
+
+/** @param identity what tells the subject from others of its kind. */
+export function subjectId(kind: BlindSpotKind, identity: readonly string[]): string {
+  return sha256Hex(kind + labelsKey(identity)).slice(0, 16)
+}
+
+export const isReported = (record: BlindSpotRecord | undefined): record is ReportedRecord =>
+  record?.state === 'open' || record?.state === 'dismissed'
+
+export class BlindSpotRecords {
+  readonly #deps: RecordsDependencies
+  /** By kind, and then by id. */
+  readonly #records = new Map(blindSpotKinds.map((kind) => [kind, new Map<string, BlindSpotRecord>()]))
+  /** The records in the state `open`, by id, because each scrape of the server lists them. */
+  readonly #open = new Map<string, ReportedRecord>()
+
+  constructor(deps: RecordsDependencies) {
+    this.#deps = deps
+  }
+
+  get({ kind, id }: Pick<Subject, 'kind' | 'id'>): BlindSpotRecord | undefined {
+    return this.#records.get(kind)?.get(id)
+  }
+
+  /** Includes ended records. */
+  count(kind: BlindSpotKind): number {
+    return this.#records.get(kind)!.size
+  }
+
+  /** The records that have not ended. */
+  subjects(kind: BlindSpotKind): SubjectRecord[] {
+    return [...this.#records.get(kind)!.values()].filter((record) => record.state !== 'ended')
+  }
+
+  all(): BlindSpotRecord[] {
+    return [...this.#records.values()].flatMap((records) => [...records.values()])
+  }
+
+  /** The blind spots. */
+  listed(): ReportedRecord[] {
+    return [...this.#open.values()].filter((record) => !this.#deps.isExempt(record))
+  }
+
+  /** Whether a user has dismissed or exempted the subject. */
+  isWaived(subject: Subject): boolean {
+    return this.get(subject)?.state === 'dismissed' || this.#deps.isExempt(subject)
+  }
+
+  /** Records what this node has observed. */
+  set({ id, kind, labels }: Subject, state: SubjectState): void {
+    const { nowMs, node } = this.#deps
+    const known = this.get({ kind, id })
+    const firstSeenMs = known === undefined || known.state === 'ended' ? nowMs() : known.firstSeenMs
+    this.#write({ id, kind, labels, firstSeenMs, node, version: this.#versionAfter(known), ...state })
+  }
+
+  /** Lists a blind spot, unless it is listed, dismissed or exempt. */
+  open(subject: Subject, report: Report, sinceMs = this.#deps.nowMs()): void {
+    if (this.#deps.isExempt(subject)) this.end(subject)
+    else if (!isReported(this.get(subject))) this.set(subject, { state: 'open', sinceMs, report })
+  }
+
+  dismiss(record: ReportedRecord): void {
+    this.#write({ ...record, state: 'dismissed', version: this.#versionAfter(record) })
+  }
+
+  /** Forgets a subject, because it is repaired or gone on purpose. */
+  end({ kind, id }: Subject): void {
+    const known = this.get({ kind, id })
+    if (known === undefined || known.state === 'ended') return
+    const expiresMs = this.#deps.nowMs() + (isReported(known) ? reportedLifetimeMs : unreportedLifetimeMs)
+    this.#write({ id, kind, state: 'ended', expiresMs, version: this.#versionAfter(known) })
+  }
+
+  /** Adopts a record from the file or from another node. Returns whether it was newer than the known one. */
+  merge(record: BlindSpotRecord): boolean {
+    const records = this.#records.get(record.kind)
+    // A later release may have more kinds
+    if (records === undefined) return false
+    const known = records.get(record.id)
+    if (known !== undefined && !isNewer(record, known)) return false
+
+    records.set(record.id, record)
+    if (record.state === 'open') this.#open.set(record.id, record)
+    else this.#open.delete(record.id)
+    return true
+  }
+
+  /** Removes expired records, and ends those that a new exemption covers. */
+  sweep(): void {
+    const nowMs = this.#deps.nowMs()
+    for (const record of this.all()) {
+      if (record.state === 'ended' && record.expiresMs < nowMs) this.#records.get(record.kind)!.delete(record.id)
+      else if (isReported(record) && this.#deps.isExempt(record)) this.end(record)
+    }
+  }
+
+  #versionAfter(known: BlindSpotRecord | undefined): number {
+    return Math.max(Math.floor(this.#deps.nowMs()), (known?.version ?? -Infinity) + 1)
+  }
+
+  #write(record: BlindSpotRecord): void {
+    this.merge(record)
+    this.#deps.publish(record)
+  }
+}
+
+/** Two nodes may write the same version. Any order will do then, if it is the same on all nodes. */
+function isNewer(record: BlindSpotRecord, known: BlindSpotRecord): boolean {
+  return record.version === known.version
+    ? JSON.stringify(record) > JSON.stringify(known)
+    : record.version > known.version
+}

@@ -1,0 +1,53 @@
+// The series that show that a sender is alive: `up` for each target of an agent, and `target_info` for OTLP. The
+// instances of an OTLP service come and go, so all series of its job stand for one sender.
+import { decodeLabels, labelBytes, labelEnd } from '../../core/model/label-bytes.ts'
+import {
+  labelValue,
+  metricName,
+  metricNameLabel,
+  onlyLabels,
+  withoutLabels,
+  type Labels,
+} from '../../core/model/labels.ts'
+import { untagged } from '../../core/model/senders/replica-tag.ts'
+import { subjectId, type Subject } from './records.ts'
+
+export const senderMetrics = ['up', 'target_info'] as const
+
+/** The usual labels of the servers of an HA pair. Without them, a target is alive while either server sends it. */
+const ignoredLabels = new Set([metricNameLabel, 'replica', 'prometheus_replica', '__replica__'])
+const encodedNames = senderMetrics.map((name) => labelBytes([metricNameLabel, name]))
+const lowercaseA = 0x61
+
+/** Whether the sender is a target, and not an OTLP job. */
+export const isTarget = ({ labels }: Subject): boolean => labelValue(labels, 'instance') !== ''
+
+/**
+ * The sender for which a series stands; null if it lacks the labels that name one.
+ * @param tenantLabel '' if there are no tenants.
+ */
+export function senderOf(series: Labels, tenantLabel: string): Subject | null {
+  const isUp = metricName(series) === 'up'
+  if (labelValue(series, isUp ? 'instance' : 'job') === '') return null
+  const labels = isUp
+    ? withoutLabels(series, ignoredLabels)
+    : onlyLabels(series, new Set(['job', tenantLabel === 'instance' ? 'job' : tenantLabel]))
+  return { id: subjectId('silent-sender', labels), kind: 'silent-sender', labels }
+}
+
+/**
+ * Decodes the label bytes of a received series if it has one of `senderMetrics`; null for all others. Those get no
+ * strings, because a first request may have a million new series.
+ */
+export function senderSeries(bytes: Uint8Array): Labels | null {
+  const start = untagged(bytes, 0, bytes.length)
+  // Labels are sorted, and `__name__` precedes all names that begin with a lowercase letter
+  for (let at = start; at < bytes.length && bytes[at + 1]! < lowercaseA; at = labelEnd(bytes, at))
+    for (const name of encodedNames) if (hasAt(bytes, at, name)) return decodeLabels(bytes.subarray(start))
+  return null
+}
+
+function hasAt(bytes: Uint8Array, at: number, part: Uint8Array): boolean {
+  for (let i = 0; i < part.length; i++) if (bytes[at + i] !== part[i]) return false
+  return true
+}

@@ -1,0 +1,205 @@
+// Finds senders of remote write and OTLP whose samples have stopped without a staleness marker.
+//
+// The receivers only say which senders exist, when they open a series. The samples cannot tell that: a federated `up`,
+// or that of a target which was removed during a restart, also ends without a marker. Everything else is read from the
+// storage, by one node of a hive.
+import type { Report, SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import { labelValue, metricNameLabel, quote, type Labels } from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
+import type {
+  InstantSample,
+  LastSample,
+  LastSampleReads,
+  Selector,
+  SeriesReads,
+} from '../rules/selectors/stored-series.ts'
+import { isReported, type BlindSpotRecords, type Subject } from './records.ts'
+import type { Round } from './round.ts'
+import { isTarget, senderMetrics, senderOf } from './sender-series.ts'
+import { replacedTargets, type Predecessor } from './successors.ts'
+
+export type SenderDependencies = Readonly<{
+  records: BlindSpotRecords
+  /** These two reject if some samples cannot be read. */
+  latest: SeriesReads['latest']
+  lastSamples: LastSampleReads
+  /** For how long the server was down within a range. */
+  downMs: (fromMs: number, toMs: number) => number
+  /** '' if there are no tenants. */
+  tenantLabel: () => string
+  /** Is called for each sender that is not watched because of a limit. */
+  onRefused: () => void
+}>
+
+/** An expected sender without a current sample. `checks` counts how often its last sample was found unchanged. */
+type Suspect = Readonly<{ record: SubjectRecord; lastMs: number; checks: number }>
+
+export const senderLimits = { recordsMax: 100_000, labelCharsMax: 2_000 } as const
+/** Samples of senders with a fast clock are in the future. */
+const aheadMs = 3_600_000
+/** A sender whose last sample is older, not counting downtimes, was judged long ago. */
+const searchedMs = 86_400_000
+const instancesPerRead = 200
+/** The last sample of a sender that works off a backlog changes between checks. */
+const confirmingChecks = 2
+/** How long the old and the new pod may run side by side, in lookbacks. */
+const rolloutLookbacks = 2
+
+export class SilentSenders {
+  readonly #deps: SenderDependencies
+  /** By id. */
+  #suspects = new Map<string, Suspect>()
+  /** Targets that have recently ended on purpose. Their successors do not stand in for a silent target. */
+  #retired: Predecessor[] = []
+
+  constructor(deps: SenderDependencies) {
+    this.#deps = deps
+  }
+
+  /** To be called for each series with one of `senderMetrics` that a receiver opens. */
+  noteReceived(series: Labels): void {
+    const { records, tenantLabel, onRefused } = this.#deps
+    const sender = senderOf(series, tenantLabel())
+    if (sender === null || records.get(sender) !== undefined) return
+
+    const chars = sender.labels.reduce((sum, text) => sum + text.length, 0)
+    if (chars > senderLimits.labelCharsMax || records.count(sender.kind) >= senderLimits.recordsMax) onRefused()
+    else records.set(sender, { state: 'new' })
+  }
+
+  /** Forgets unconfirmed suspicions, when another node takes over the checks. */
+  reset(): void {
+    this.#suspects.clear()
+  }
+
+  /** Rejects if samples cannot be read. */
+  async check(round: Round): Promise<void> {
+    const { records } = this.#deps
+    const suspects = this.#suspects
+    this.#suspects = new Map()
+    if (records.count('silent-sender') === 0) return
+
+    // A sender that is first seen during the read is not part of its result
+    const known = records.subjects('silent-sender')
+    const alive = await this.#notePresent(round)
+    if (!round.isSteady) return
+
+    const missing = known.filter((record) => !alive.has(record.id) && records.get(record) === record)
+    for (const record of missing) if (record.state === 'new') this.#retire(record, round.nowMs, round)
+    const expected = missing.filter(({ state }) => state === 'expected')
+    const lastSamples = await this.#lastSamples(expected, round)
+    for (const record of expected) {
+      const last = lastSamples.get(record.id)
+      if (last === undefined || last.isMarker) {
+        this.#retire(record, last?.timeMs ?? round.nowMs, round)
+        continue
+      }
+      const before = suspects.get(record.id)
+      const checks = before?.lastMs === last.timeMs ? before.checks + 1 : 0
+      this.#suspects.set(record.id, { record, lastMs: last.timeMs, checks })
+    }
+
+    this.#retired = this.#retired.filter(({ replacedFromMs }) => replacedFromMs > round.nowMs - 6 * round.lookbackMs)
+    if (this.#suspects.values().some(({ checks }) => checks >= confirmingChecks)) this.#report(alive, round)
+  }
+
+  /** Updates the records of the senders that have a current sample, and returns their ids. */
+  async #notePresent({ nowMs, lookbackMs, expectAfterMs }: Round): Promise<Set<string>> {
+    const { records, latest, tenantLabel } = this.#deps
+    const alive = new Set<string>()
+    const note = ({ labels, timeMs }: InstantSample): void => {
+      const sender = senderOf(labels, tenantLabel())
+      const record = sender && records.get(sender)
+      if (!sender || !record) return
+      alive.add(sender.id)
+      if (record.state === 'ended') records.set(sender, { state: 'new' })
+      else if (isReported(record) || (record.state === 'new' && timeMs - record.firstSeenMs >= expectAfterMs))
+        records.set(sender, { state: 'expected' })
+    }
+
+    for (const name of senderMetrics) {
+      const matchers = [[equals(metricNameLabel, name)]]
+      for (const sample of await latest({ matchers, startMs: nowMs - lookbackMs, endMs: nowMs + aheadMs, limit: 0 }))
+        note(sample)
+    }
+    return alive
+  }
+
+  /** The newest sample or staleness marker of each sender, by id. */
+  async #lastSamples(senders: readonly SubjectRecord[], { nowMs }: Round): Promise<Map<string, LastSample>> {
+    const { lastSamples, downMs, tenantLabel } = this.#deps
+    const firstMs = senders.reduce((ms, { firstSeenMs }) => Math.min(ms, firstSeenMs), nowMs)
+    const startMs = Math.floor(nowMs - searchedMs - downMs(firstMs, nowMs))
+
+    const newest = new Map<string, LastSample>()
+    for (const selector of selectorsOf(senders))
+      for (const sample of await lastSamples(selector, startMs, nowMs + aheadMs)) {
+        const id = senderOf(sample.labels, tenantLabel())?.id
+        if (id !== undefined && sample.timeMs > (newest.get(id)?.timeMs ?? -Infinity)) newest.set(id, sample)
+      }
+    return newest
+  }
+
+  #retire(record: SubjectRecord, lastMs: number, round: Round): void {
+    this.#deps.records.end(record)
+    if (isTarget(record)) this.#retired.push(predecessorOf(record, lastMs, round))
+  }
+
+  /**
+   * The last samples of a site are spread over a scrape interval, so its targets become suspects in two checks. The
+   * later ones are reported with the earlier ones, which makes one notification.
+   */
+  #report(alive: ReadonlySet<string>, round: Round): void {
+    const { records, tenantLabel } = this.#deps
+    const due = [...this.#suspects.values()].filter(
+      ({ record, checks }) => checks > 0 && records.get(record) === record,
+    )
+    const predecessors = due.map(({ record, lastMs }) => predecessorOf(record, lastMs, round))
+    const successors = records.subjects('silent-sender').filter((record) => isTarget(record) && alive.has(record.id))
+    const replaced = replacedTargets([...this.#retired, ...predecessors], successors, tenantLabel())
+
+    const silent: Suspect[] = []
+    for (const [i, suspect] of due.entries()) {
+      if (isTarget(suspect.record) && replaced.has(predecessors[i]!))
+        this.#retire(suspect.record, suspect.lastMs, round)
+      else silent.push(suspect)
+    }
+    for (const ofJob of Map.groupBy(silent, ({ record }) => labelValue(record.labels, 'job')).values())
+      for (const suspect of ofJob) records.open(suspect.record, reportOf(suspect, ofJob.length === 1), round.nowMs)
+  }
+}
+
+function predecessorOf({ labels, firstSeenMs }: SubjectRecord, lastMs: number, round: Round): Predecessor {
+  const rolloutMs = lastMs - rolloutLookbacks * round.lookbackMs
+  // Targets that began together do not replace each other
+  return { labels, replacedFromMs: Math.max(rolloutMs, (firstSeenMs + lastMs) / 2) }
+}
+
+function* selectorsOf(senders: readonly Subject[]): Iterable<Selector> {
+  for (const [job, ofJob] of Map.groupBy(senders, ({ labels }) => labelValue(labels, 'job'))) {
+    if (!ofJob.every(isTarget)) yield [equals(metricNameLabel, 'target_info'), equals('job', job)]
+
+    const instances = [...new Set(ofJob.filter(isTarget).map(({ labels }) => labelValue(labels, 'instance')))]
+    for (let i = 0; i < instances.length; i += instancesPerRead) {
+      const some = matcherOfValues('instance', instances.slice(i, i + instancesPerRead))
+      yield [equals(metricNameLabel, 'up'), equals('job', job), some]
+    }
+  }
+}
+
+function reportOf({ record, lastMs }: Suspect, isAloneInJob: boolean): Report {
+  const job = `job ${quote(labelValue(record.labels, 'job'))}`
+  const target = `${labelValue(record.labels, 'instance')} of ${job}`
+  const since = `since ${new Date(lastMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+  const advice = 'or dismiss this entry if it is gone on purpose.'
+  if (!isTarget(record))
+    return {
+      subject: job,
+      message: `No instance of ${job} has sent samples ${since}, so its alerts cannot fire. Check the service and its collector, ${advice}`,
+    }
+  return {
+    subject: isAloneInJob ? target : `several targets of ${job}`,
+    message: `No sample of ${target} has arrived ${since}, so its alerts cannot fire. Check the agent that sends it, ${advice}`,
+  }
+}

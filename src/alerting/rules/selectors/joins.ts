@@ -1,0 +1,80 @@
+// Finds the joins without whose pairs an expression has no result, and writes the queries that test them.
+//
+// A filter such as `a > 5` has series only now and then, so its pairs mean nothing. Filters around an operand are
+// removed, and a join with one further inside is not checked.
+import type { Binary, Expr } from '../../../promql/ast.ts'
+import { valueType } from '../../../promql/check.ts'
+import { printExpr, printOperator } from '../../../promql/print.ts'
+import { childrenOf, nodesOf } from '../../../promql/walk.ts'
+import { exactName, usuallyEmpty } from './needs.ts'
+
+export type Join = Readonly<{
+  /** For users; it may be shortened. */
+  text: string
+  /** Has a result if the join has a pair. */
+  pairsQuery: string
+  /** These give the labels by which the series of a side are matched, once for each label set. */
+  keysQueries: readonly [left: string, right: string]
+}>
+
+const textLengthMax = 200
+const comparisons = new Set(['==', '!=', '>', '<', '>=', '<='])
+const selectingAggregates = new Set(['topk', 'bottomk', 'limitk', 'limit_ratio'])
+const span = { from: 0, to: 0 }
+
+export function neededJoins(expr: Expr): Join[] {
+  if (expr.kind === 'call' && isAbsence(expr)) return []
+  if (expr.kind !== 'binary' || expr.matching === null) return childrenOf(expr).flatMap(neededJoins)
+
+  // These have a result without a pair
+  if (expr.op === 'or' || expr.matching.fillLeft !== null || expr.matching.fillRight !== null) return []
+  if (expr.op === 'unless') return neededJoins(expr.left)
+
+  const left = unfiltered(expr.left)
+  const right = unfiltered(expr.right)
+  const inner = [...neededJoins(expr.left), ...neededJoins(expr.right)]
+  const hasLabels = !expr.matching.on || expr.matching.labels.length > 0
+  return hasLabels && !nodesOf(left).some(comesAndGoes) && !nodesOf(right).some(comesAndGoes)
+    ? [...inner, joinOf(expr, left, right)]
+    : inner
+}
+
+const isAbsence = ({ func }: Extract<Expr, { kind: 'call' }>): boolean =>
+  func === 'absent' || func === 'absent_over_time'
+
+function isFilter({ op, returnBool }: Binary): boolean {
+  return op === 'and' || op === 'unless' || (comparisons.has(op) && !returnBool)
+}
+
+function comesAndGoes(expr: Expr): boolean {
+  if (expr.kind === 'selector') return usuallyEmpty.has(exactName(expr.matchers))
+  if (expr.kind === 'aggregate') return selectingAggregates.has(expr.op) || expr.op === 'count_values'
+  return (expr.kind === 'call' && isAbsence(expr)) || (expr.kind === 'binary' && isFilter(expr))
+}
+
+/** Removes the outer filters that leave the labels as they are. */
+function unfiltered(expr: Expr): Expr {
+  if (expr.kind === 'paren') return unfiltered(expr.expr)
+  if (expr.kind !== 'binary' || !isFilter(expr) || (comparisons.has(expr.op) && expr.matching !== null)) return expr
+  return unfiltered(valueType(expr.left) === 'scalar' ? expr.right : expr.left)
+}
+
+function joinOf(join: Binary, left: Expr, right: Expr): Join {
+  const { on, labels } = join.matching!
+  const aggregate = (op: 'count' | 'group', expr: Expr, grouping: readonly string[], without: boolean): string =>
+    printExpr({ kind: 'aggregate', span, op, param: null, expr, grouping, without })
+  const pairs: Binary = {
+    ...join,
+    op: 'and',
+    returnBool: false,
+    left: { kind: 'paren', span, expr: left },
+    right: { kind: 'paren', span, expr: right },
+    matching: { ...join.matching!, cardinality: 'many-to-many', include: [] },
+  }
+  const text = `${printExpr(left)} ${printOperator(join)} ${printExpr(right)}`
+  return {
+    text: text.length > textLengthMax ? `${text.slice(0, textLengthMax).toWellFormed()}…` : text,
+    pairsQuery: aggregate('count', pairs, [], false),
+    keysQueries: [aggregate('group', left, labels, !on), aggregate('group', right, labels, !on)],
+  }
+}

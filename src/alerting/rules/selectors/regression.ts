@@ -1,0 +1,153 @@
+// Finds two more reasons why a selector that worked has no series, besides a vanished metric (vanishing.ts): its metric
+// has lost a label, or a sender without `up` has renamed the metric. Both are read from samples, like that one.
+import { suggestionOf } from '../../../../protocols/http/similar-names.ts'
+import { labelPairs, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
+import { equals, type Matcher } from '../../../core/model/matcher.ts'
+import { compileMatchers } from '../../../core/model/matching.ts'
+import { matcherOfValues } from '../../../core/model/scope.ts'
+import type { RuleGroup, RuleOptions } from '../options.ts'
+import type { Diagnosis } from './diagnosis.ts'
+import { exactName } from './needs.ts'
+import type { Selector, StoredSeries } from './stored-series.ts'
+import { countsFailures, type ExpectedSource } from './vanishing.ts'
+
+export type Regression = Readonly<{
+  cause: 'vanished' | 'label' | 'renamed'
+  lost: Readonly<{ metric: string; label?: string }>
+  /** Whole sentences. */
+  text: string
+  /** The regression is over when one of these has series. */
+  repairedBy: readonly Selector[]
+}>
+export type RuleRegression = Readonly<{ group: RuleGroup; rule: RuleOptions; regression: Regression }>
+
+const seriesMax = 200
+const steadinessProbes = 4
+
+const named = (metric: string): Matcher => equals(metricNameLabel, metric)
+const having = (name: string): Matcher => ({ name, kind: '!=', value: '' })
+const valuesOf = (series: readonly Labels[], name: string): Matcher =>
+  matcherOfValues(name, [...new Set(series.map((labels) => labelValue(labels, name)))])
+const namesOf = (series: readonly Labels[]): Set<string> =>
+  new Set(series.flatMap((labels) => Array.from(labelPairs(labels), ([name]) => name)))
+
+export function vanishedMetric(selector: Selector, { metric, job, instance, newNames }: ExpectedSource): Regression {
+  return {
+    cause: 'vanished',
+    lost: { metric },
+    text: `The target ${instance} of job ${job} is up, but no longer has the metric ${metric}.${suggestionOf(newNames)}`,
+    repairedBy: [selector, [named(metric), equals('job', job), equals('instance', instance)]],
+  }
+}
+
+/** For a selector without series. Null unless the evidence is clear. */
+export async function findRegression(
+  stored: StoredSeries,
+  selector: Selector,
+  { reason, lastSampleMs }: Diagnosis,
+  expectAfterMs: number,
+): Promise<Regression | null> {
+  if (exactName(selector) === '' || reason === 'unknown') return null
+
+  const required = compileMatchers(selector).filter(
+    ({ name, isEmptyMatch }) => name !== metricNameLabel && !isEmptyMatch,
+  )
+  for (const name of new Set(required.map(({ name }) => name))) {
+    const found = await lostLabel(stored, selector, name, expectAfterMs)
+    if (found !== null) return found
+  }
+  return reason === 'ended' && lastSampleMs !== null
+    ? renamedBySender(stored, selector, lastSampleMs, expectAfterMs)
+    : null
+}
+
+/** The value of the label does not matter: `code="500"` may never have had series, and still needs the label `code`. */
+async function lostLabel(
+  stored: StoredSeries,
+  selector: Selector,
+  label: string,
+  expectAfterMs: number,
+): Promise<Regression | null> {
+  const metric = exactName(selector)
+  const targetLabels = await stored.targetLabels()
+  const ofTargets = selector.filter(
+    ({ name }) => name === metricNameLabel || (name !== label && targetLabels.has(name)),
+  )
+  const withLabel = [...ofTargets, having(label)]
+  if ((await stored.isCurrent(withLabel)) || !(await stored.isCurrent(ofTargets))) return null
+  const lastMs = await stored.lastSampleMs(withLabel)
+  if (lastMs === null || !(await wasSteady(stored, withLabel, lastMs, expectAfterMs))) return null
+
+  const former = await stored.seriesAt(withLabel, lastMs, seriesMax)
+  if (former.length === 0) return null
+  const withoutLabel = [...ofTargets, valuesOf(former, 'job'), equals(label, '')]
+  // A label that only some series had, such as `error`, ends with its last value
+  if (await stored.existsAt(withoutLabel, lastMs - expectAfterMs)) return null
+
+  const current = await stored.seriesAt(withoutLabel, stored.nowMs, seriesMax)
+  if (current.length === 0) return null
+  // The series must come from the same targets, or from pods that have replaced them
+  const isSuccessor =
+    (await stored.isCurrent([...withoutLabel, valuesOf(former, 'instance')])) ||
+    (await stored.hasSamples(withoutLabel, lastMs, lastMs + 2 * stored.lookbackMs))
+  if (!isSuccessor) return null
+
+  const newNames = [...namesOf(current).difference(namesOf(former))]
+  return {
+    cause: 'label',
+    lost: { metric, label },
+    text: `The metric ${metric} no longer has the label ${label}.${suggestionOf(newNames)}`,
+    repairedBy: [withLabel],
+  }
+}
+
+/**
+ * OTLP has no `up` that would show a healthy target without the metric, and its SDKs send a metric only after its first
+ * use. So only a new name counts that adds words to the old one, as a unit does, and that began when the old one ended.
+ */
+async function renamedBySender(
+  stored: StoredSeries,
+  selector: Selector,
+  lastMs: number,
+  expectAfterMs: number,
+): Promise<Regression | null> {
+  const metric = exactName(selector)
+  const former = await stored.seriesAt(selector, lastMs, seriesMax)
+  if (former.length === 0) return null
+  const jobs = valuesOf(former, 'job')
+  const ofJobs = [named(metric), jobs]
+  const isOtlp =
+    (await stored.isCurrent([named('target_info'), jobs])) && !(await stored.isCurrent([named('up'), jobs]))
+  if (!isOtlp || (await stored.isCurrent(ofJobs)) || !(await wasSteady(stored, ofJobs, lastMs, expectAfterMs)))
+    return null
+
+  const stem = `${metric.replace(/_total$/, '')}_`
+  const newNames: string[] = []
+  for (const name of await stored.values(metricNameLabel, [jobs])) {
+    if (!name.startsWith(stem) || countsFailures.test(name.slice(stem.length))) continue
+    const series = [named(name), jobs]
+    const isOlder = await stored.hasSamples(series, 0, lastMs - expectAfterMs)
+    if (!isOlder && (await stored.hasSamples(series, lastMs, lastMs + 2 * stored.lookbackMs))) newNames.push(name)
+  }
+  if (newNames.length === 0) return null
+  const text = `Its senders no longer have the metric ${metric}.${suggestionOf(newNames)}`
+  return { cause: 'renamed', lost: { metric }, text, repairedBy: [ofJobs] }
+}
+
+/** Whether the selector had series throughout `expectAfterMs` before its end. A downtime of the server is no break. */
+async function wasSteady(
+  stored: StoredSeries,
+  selector: Selector,
+  lastMs: number,
+  expectAfterMs: number,
+): Promise<boolean> {
+  if (!(await stored.hasSamples(selector, 0, lastMs - expectAfterMs))) return false
+  const metric = [named(exactName(selector))]
+  for (let i = 1; i <= steadinessProbes; i++) {
+    const timeMs = Math.floor(lastMs - (expectAfterMs * i) / steadinessProbes)
+    if (await stored.existsAt(selector, timeMs)) continue
+    for (const witness of [metric, [named('up')], [named('target_info')]])
+      if (await stored.existsAt(witness, timeMs)) return false
+  }
+  return true
+}

@@ -1,0 +1,29 @@
+// The section `blind_spots` of prometheus.yml, which Prometheus does not have.
+import { metricNameLabel } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { field, list, struct, text, type Schema, type ValueOf } from '../../core/schema/schema.ts'
+import { parseMetricSelector } from '../../promql/parse/parse.ts'
+
+const example = `'{job="batch"}'`
+
+const selector: Schema<string> = {
+  ...text(),
+  read(node, reader, path) {
+    if (node.kind === 'map') return reader.problem(node.at, path, `put the selector in quotes, as in ${example}`)
+    const written = text().read(node, reader, path)
+    if (written === undefined) return undefined
+
+    const { matchers, problems } = parseMetricSelector(written)
+    if (matchers === null || problems.length > 0)
+      return reader.problem(node.at, path, `not a valid selector: ${problems[0]?.message}`)
+    if (matchers.length === 0 || matchers.some(({ name }) => name === metricNameLabel))
+      return reader.problem(node.at, path, `select labels of the entries, without a metric name, as in ${example}`)
+    return written
+  },
+}
+
+export const blindSpotsConfig = struct('config.BlindSpots', { exempt: field(list(selector)) })
+
+export function finishExemptions({ exempt }: ValueOf<typeof blindSpotsConfig>): (readonly Matcher[])[] {
+  return exempt.map((written) => parseMetricSelector(written).matchers!)
+}

@@ -1,0 +1,90 @@
+// The list of blind spots as users see it: in the API and as metrics, without what the configuration exempts.
+import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
+import { blindSpotRuleFile } from '../../alerting/blind-spots/alert-rule.ts'
+import {
+  blindSpotMetrics,
+  entryOf,
+  existingAlerts,
+  withinLimit,
+  type ExistingAlerts,
+} from '../../alerting/blind-spots/listing.ts'
+import type { Subject } from '../../alerting/blind-spots/records.ts'
+import type { RuleGroup } from '../../alerting/rules/options.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { MetricFamily } from '../../core/base/metrics.ts'
+import { quote, withLabel } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { Scope } from '../../core/model/scope.ts'
+import type { BlindSpotList, BlindSpotsBackend } from '../../web/api/prometheus/rules/blind-spot-routes.ts'
+import type { RoleContext } from '../prometheus/role-parts.ts'
+import { BlindSpotStore } from './store.ts'
+
+export class BlindSpots implements BlindSpotsBackend {
+  readonly store: BlindSpotStore
+  readonly #loaded: RoleContext['loaded']
+  readonly #logger: Logger
+  /** These two cache what is derived from a configuration. */
+  readonly #exemptions = new WeakMap<readonly (readonly Matcher[])[], Scope[]>()
+  readonly #alerts = new WeakMap<readonly RuleGroup[], ExistingAlerts>()
+
+  constructor({ settings, ports, loaded }: RoleContext) {
+    this.#loaded = loaded
+    this.#logger = ports.logger
+    this.store = new BlindSpotStore({
+      ...ports,
+      dataDirectory: settings.dataDirectory,
+      node: ports.hive?.membership.number ?? null,
+      isExempt: (subject) => this.#isExempt(subject),
+    })
+    if (!settings.isAgent) ports.metrics.collect(() => this.metrics())
+  }
+
+  metrics(): MetricFamily[] {
+    return blindSpotMetrics(this.store.records.listed(), this.#existingAlerts())
+  }
+
+  list(scope: Scope | null): BlindSpotList {
+    const visible = this.#visible(scope)
+    const shown = withinLimit(visible)
+    // The metric belongs to the operator, so a tenant's rule could not read it
+    const lacksAlert = scope === null && this.#existingAlerts().list === undefined
+    return {
+      data: shown.map(entryOf),
+      omitted: visible.length - shown.length,
+      ...(lacksAlert && { suggestedRule: blindSpotRuleFile }),
+    }
+  }
+
+  async dismiss(id: string, scope: Scope | null): Promise<BlindSpot> {
+    const record = this.#visible(scope).find((one) => one.id === id)
+    if (record === undefined) throw new PromhiveError('NOT_FOUND', `there is no blind spot with the id ${quote(id)}`)
+    this.store.records.dismiss(record)
+    this.#logger.info({ id, kind: record.kind, subject: record.report.subject }, 'A blind spot was dismissed')
+    await this.store.whenWritten()
+    return entryOf(record)
+  }
+
+  #visible(scope: Scope | null): ReportedRecord[] {
+    return this.store.records.listed().filter(({ labels }) => scope?.includes(labels) ?? true)
+  }
+
+  #isExempt({ kind, labels }: Subject): boolean {
+    const selectors = this.#loaded().config.blindSpotExemptions
+    if (selectors.length === 0) return false
+    if (!this.#exemptions.has(selectors))
+      this.#exemptions.set(
+        selectors,
+        selectors.map((matchers) => new Scope(matchers)),
+      )
+    const withKind = withLabel(labels, 'kind', kind)
+    return this.#exemptions.get(selectors)!.some((exemption) => exemption.includes(withKind))
+  }
+
+  #existingAlerts(): ExistingAlerts {
+    const { groups } = this.#loaded()
+    if (!this.#alerts.has(groups)) this.#alerts.set(groups, existingAlerts(groups))
+    return this.#alerts.get(groups)!
+  }
+}

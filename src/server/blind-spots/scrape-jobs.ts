@@ -1,0 +1,61 @@
+// Tells the check for empty jobs which jobs have targets.
+//
+// The jobs that read the files of `promhive add` are watched file by file. Each file names its own job, and
+// `promhive remove` deletes it on purpose, whereas a file that exists without targets has lost them.
+import type { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
+import type { ScrapeJobs } from '../../alerting/blind-spots/empty-jobs.ts'
+import { targetDirectories } from '../../config/init-layout.ts'
+import type { ScrapeJob } from '../../config/scrape-config.ts'
+import { labelValue, type Labels } from '../../core/model/labels.ts'
+import { directoryOf, type Disk } from '../../core/ports/disk.ts'
+
+export function scrapeJobsOf(
+  configured: readonly ScrapeJob[],
+  scrapes: Pick<ScrapeManager, 'hasTargets' | 'targetGroups'>,
+  disk: Disk,
+): ScrapeJobs {
+  const withTargets: Labels[] = []
+  const names = new Set<string>()
+  const directories = new Set<string>()
+  /** The jobs that have targets in each file. */
+  const jobsByFile = new Map<string, Set<string>>()
+
+  for (const job of configured) {
+    const name = job.options.jobName
+    const directory = addedDirectoryOf(job)
+    if (directory === null) {
+      if (listsTargets(job)) names.add(name)
+      if (scrapes.hasTargets(name)) withTargets.push(['job', name])
+      continue
+    }
+    directories.add(directory)
+    for (const { labels } of scrapes.targetGroups(name)) {
+      const file = labelValue(labels, '__meta_filepath')
+      jobsByFile.set(file, (jobsByFile.get(file) ?? new Set<string>()).add(labelValue(labels, 'job') || name))
+    }
+  }
+  for (const [file, jobs] of jobsByFile) for (const job of jobs) withTargets.push(['file', file, 'job', job])
+
+  return {
+    withTargets,
+    isConfigured(labels) {
+      const job = labelValue(labels, 'job')
+      const file = labelValue(labels, 'file')
+      if (file === '') return names.has(job)
+      return jobsByFile.get(file)?.has(job) ?? (directories.has(directoryOf(file)) && disk.exists(file))
+    },
+  }
+}
+
+/** False if a user has removed the last static target of a job without service discovery. */
+function listsTargets({ discovery }: ScrapeJob): boolean {
+  return discovery.some((one) => one.kind !== 'static' || one.groups.some(({ targets }) => targets.length > 0))
+}
+
+/** The directory of `promhive add` that the job reads; null if it has any other source of targets. */
+function addedDirectoryOf({ discovery: [section, ...others] }: ScrapeJob): string | null {
+  if (section?.kind !== 'file' || others.length > 0 || section.files.length !== 1) return null
+  const pattern = section.files[0]!
+  const isAdded = Object.values(targetDirectories).some((path) => `/${pattern}`.endsWith(`/${path}/*.yml`))
+  return isAdded ? directoryOf(pattern) : null
+}

@@ -1,0 +1,77 @@
+// Keeps the records of blind spots in a file, and on every node of a hive. They travel with the records of rules
+// (rule-store.ts). Release 0.9 ignores both the file and this part of the messages.
+import type { SharedState } from '../../../cluster/shared-state/state.ts'
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { decodeBlindSpotRecord, encodeBlindSpotRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import { blindSpotsFile } from '../../../protocols/http/backup-responses.ts'
+import { StateFile } from '../../alerting/alertmanager/state-file.ts'
+import { BlindSpotRecords, type RecordsDependencies } from '../../alerting/blind-spots/records.ts'
+import type { Logger } from '../../core/base/logger.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import type { Disk } from '../../core/ports/disk.ts'
+
+export type BlindSpotStoreDependencies = Pick<RecordsDependencies, 'node' | 'isExempt'> &
+  Readonly<{ clock: Clock; disk: Disk; logger: Logger; dataDirectory: string }>
+
+export class BlindSpotStore implements SharedState {
+  readonly key = 'bli'
+  broadcast: (data: Uint8Array) => void = () => {}
+  readonly records: BlindSpotRecords
+  readonly #deps: BlindSpotStoreDependencies
+  readonly #path: string
+  /** Null while there is nothing to store. */
+  #file: StateFile | null = null
+  #written: Promise<boolean> = Promise.resolve(true)
+  #isClosed = false
+
+  /** Reads the file. If the disk fails, the records are kept in memory until it works again. */
+  constructor(deps: BlindSpotStoreDependencies) {
+    this.#deps = deps
+    this.#path = `${deps.dataDirectory}/${blindSpotsFile}`
+    this.records = new BlindSpotRecords({
+      ...deps,
+      nowMs: () => deps.clock.nowMs(),
+      publish: (record) => {
+        const bytes = encodeBlindSpotRecord(record)
+        this.broadcast(bytes)
+        this.#append(bytes)
+      },
+    })
+    if (deps.disk.exists(this.#path)) this.#open()
+  }
+
+  /** Resolves when all changes so far are on the disk, or have failed to be written. */
+  async whenWritten(): Promise<void> {
+    await this.#written
+  }
+
+  encode(sinceMs = -Infinity): Uint8Array {
+    const records = this.records.all().filter(({ version }) => version >= sinceMs)
+    return Buffer.concat(records.map(encodeBlindSpotRecord))
+  }
+
+  merge(data: Uint8Array): void {
+    splitDelimited(data, ({ whole, message }) => {
+      if (this.records.merge(decodeBlindSpotRecord(message))) this.#append(new Uint8Array(whole))
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#file?.close()
+  }
+
+  #append(bytes: Uint8Array): void {
+    // Receivers may still open series while the server stops
+    if (!this.#isClosed) this.#written = this.#open().append(bytes)
+  }
+
+  #open(): StateFile {
+    const { clock, logger, disk } = this.#deps
+    return (this.#file ??= new StateFile(
+      { clock, logger, disk, path: this.#path },
+      ({ message }) => void this.records.merge(decodeBlindSpotRecord(message)),
+      () => this.records.all().values().map(encodeBlindSpotRecord),
+    ))
+  }
+}

@@ -1,0 +1,42 @@
+// The routes that list and dismiss blind spots. protocols/http/blind-spots.ts describes the responses.
+import {
+  blindSpotsPath,
+  dismissalPath,
+  type BlindSpot,
+  type BlindSpotsResponse,
+} from '../../../../../protocols/http/blind-spots.ts'
+import type { Scope } from '../../../../core/model/scope.ts'
+import { success } from '../../edge/envelope.ts'
+import type { Route } from '../../edge/routes.ts'
+
+export type BlindSpotList = Omit<BlindSpotsResponse, 'status'>
+
+/** Both methods see only the entries whose labels are within `scope`; null allows all. */
+export interface BlindSpotsBackend {
+  list(scope: Scope | null): BlindSpotList
+  /** Rejects with NOT_FOUND. */
+  dismiss(id: string, scope: Scope | null): Promise<BlindSpot>
+}
+
+export function blindSpotRoutes({ blindSpots }: Readonly<{ blindSpots: BlindSpotsBackend }>): Route[] {
+  const common = { forTenants: true, api: true, serverOnly: true } as const
+  return [
+    {
+      ...common,
+      methods: ['GET'],
+      path: blindSpotsPath,
+      right: 'read',
+      async handler({ scope }) {
+        const response: BlindSpotsResponse = { status: 'success', ...blindSpots.list(scope) }
+        return { status: 200, contentType: 'application/json', body: JSON.stringify(response) }
+      },
+    },
+    {
+      ...common,
+      methods: ['POST'],
+      path: dismissalPath(':id'),
+      right: 'silence',
+      handler: async ({ parameters, scope }) => success(await blindSpots.dismiss(parameters['id']!, scope)),
+    },
+  ]
+}

@@ -1,0 +1,35 @@
+// A month without a false blind spot, on a server and on a hive, with the default flags. Each day has some ordinary
+// events, and every third day a real fault, which lasts for hours.
+//
+//   DAYS  of the month (30)
+import { it, onTestFinished } from 'vitest'
+import { Estate } from '../support/blind-spots/estate.ts'
+import { Month } from '../support/blind-spots/month.ts'
+
+const days = Number(process.env['DAYS'] ?? 30)
+const lookbackMs = 300_000
+const dayMs = 86_400_000
+const day = dayMs / lookbackMs
+const downtime = 'the servers are down for long'
+
+it.each([
+  { name: 'a server', isHive: false },
+  { name: 'a hive', isHive: true },
+])('$name has a quiet month', { timeout: 6 * 3_600_000 }, async ({ isHive }) => {
+  const estate = new Estate({ isHive, lookbackMs, expectAfter: 12, retentionMs: 15 * dayMs })
+  onTestFinished(() => estate.world.end())
+  const month = new Month(estate)
+  const { [downtime]: longDowntime, ...events } = month.events(day)
+  const ordinary = Object.entries(events)
+  const faults = Object.entries(month.faults())
+  const elapsedDays = (): number => estate.world.clock.monotonicMs() / dayMs
+
+  estate.start()
+  await month.expectQuiet('the start', 24)
+  for (let today = 0, turn = 0; today < days; today++) {
+    for (let i = 0; i < 4; i++) await month.liveEvent(...ordinary[turn++ % ordinary.length])
+    if (today % 3 === 0) await month.liveFault(...faults[(today / 3) % faults.length], day / 4)
+    if (today === Math.floor(days / 2)) await month.liveEvent(downtime, longDowntime)
+    await month.expectQuiet(`day ${today}`, (today + 1 - elapsedDays()) * day)
+  }
+})

@@ -1,0 +1,190 @@
+// Blind spots on whole servers in virtual time. Each event and fault of the month happens once, with short timers;
+// blind-spots.long.test.ts has the whole month.
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { equals } from '../../src/core/model/matcher.ts'
+import { Scope } from '../../src/core/model/scope.ts'
+import { Estate } from '../support/blind-spots/estate.ts'
+import { Month } from '../support/blind-spots/month.ts'
+
+function estateOf(options = {}): Estate {
+  const estate = new Estate({ isHive: false, lookbackMs: 60_000, expectAfter: 2, ...options })
+  onTestFinished(() => estate.world.end())
+  return estate
+}
+const up = (instance: string, more = {}) => ({ __name__: 'up', job: 'node', instance, ...more })
+const labelsOf = (estate: Estate, scope: Scope | null = null) => estate.lists(scope)[0].map(({ labels }) => labels)
+
+it('a server is quiet through ordinary events, and notifies once of each fault', { timeout: 240_000 }, async () => {
+  const estate = estateOf()
+  const month = new Month(estate)
+  estate.start()
+  await month.expectQuiet('the start', 4)
+  for (const [name, event] of Object.entries(month.events(90))) await month.liveEvent(name, event)
+  for (const [name, fault] of Object.entries(month.faults())) await month.liveFault(name, fault, 3)
+})
+
+it('a hive is quiet through failovers, and all its nodes have the same list', { timeout: 240_000 }, async () => {
+  const estate = estateOf({ isHive: true, lookbackMs: 30_000 })
+  const month = new Month(estate)
+  estate.start()
+  await month.expectQuiet('the start', 4)
+  const events = month.events(0)
+  const faults = month.faults()
+  for (const name of ['each node fails over', 'NATS is unreachable']) await month.liveEvent(name, events[name])
+  for (const name of ['a job loses its targets', 'an OTLP service is shut down'])
+    await month.liveFault(name, faults[name], 2)
+})
+
+describe('a sender', { timeout: 120_000 }, () => {
+  it('that died during a downtime stays listed after its samples have expired', async () => {
+    const estate = estateOf({ lookbackMs: 300_000, retentionMs: 3_600_000 })
+    const agent = estate.addAgent([up('gone')])
+    estate.addAgent([up('alive')])
+    estate.start()
+    await estate.pass(4)
+    agent.isAlive = false
+    await estate.restart(6)
+    expect(await estate.pass(1.8)).toEqual([])
+    await estate.pass(80)
+    await estate.restart()
+    await estate.pass(3)
+    expect(labelsOf(estate)).toEqual([{ instance: 'gone', job: 'node' }])
+    expect(estate.notifications).toHaveLength(1)
+  })
+
+  it('stays dismissed over a restart, and is expected again once it has returned', async () => {
+    const estate = estateOf()
+    const agent = estate.addAgent([up('m')])
+    estate.start()
+    await estate.pass(4)
+    agent.isAlive = false
+    await estate.pass(3)
+    await estate.dismissAll()
+    await estate.restart()
+    expect(await estate.pass(5)).toEqual([])
+
+    agent.isAlive = true
+    await estate.pass(1)
+    agent.isAlive = false
+    expect(await estate.pass(3)).toHaveLength(1)
+  })
+
+  it('is not hidden by a larger site that died earlier, and is shown only to its tenant', async () => {
+    const estate = estateOf()
+    const site = estate.addAgent(Array.from({ length: 200 }, (_, i) => up(`m${i}`, { team: 'a' })))
+    const other = estate.addAgent([up('x', { team: 'b' }), up('y', { team: 'b' })])
+    estate.start()
+    await estate.pass(4)
+    site.isAlive = false
+    await estate.pass(5)
+    expect(estate.notifications).toHaveLength(1)
+    other.isAlive = false
+    await estate.pass(5)
+    expect(estate.notifications.map(({ length }) => length)).toEqual([1, 2])
+
+    const { blindSpots } = estate.servers[0].roles
+    expect(blindSpots.list(null)).toMatchObject({ data: { length: 100 }, omitted: 102 })
+    const tenant = new Scope([equals('team', 'b')])
+    expect(blindSpots.list(tenant)).toMatchObject({ data: { length: 2 }, omitted: 0 })
+    const foreign = estate.lists()[0].find(({ labels }) => labels['team'] === 'a')
+    await expect(blindSpots.dismiss(foreign.id, tenant)).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  })
+
+  it('is not replaced by the successor of another target, but by itself with a new external label', async () => {
+    const estate = estateOf()
+    const dying = estate.addAgent([up('dead')])
+    const rolling = estate.addAgent([up('old')])
+    const relabelled = estate.addAgent([up('same', { site: 'oslo' })])
+    estate.start()
+    await estate.pass(4)
+    dying.isAlive = false
+    rolling.remove(() => true)
+    rolling.series = [up('new')]
+    relabelled.series = [up('same', { site: 'bergen' })]
+    await estate.pass(4)
+    expect(labelsOf(estate)).toEqual([{ instance: 'dead', job: 'node' }])
+  })
+
+  it('is none if its up is federated, or if it is exempt', async () => {
+    const estate = estateOf()
+    estate.jobs['federate'] = ['upstream']
+    const agent = estate.addAgent([up('spot', { pool: 'spot' }), up('fixed')])
+    estate.exempt = ['{kind="silent-sender", pool="spot"}']
+    estate.start()
+    for (let step = 0; step < 20; step++) {
+      estate.setPage('upstream', `up{target="remote"} 1 ${Math.floor(estate.world.clock.nowMs())}`)
+      await estate.pass(0.2)
+    }
+    estate.setPage('upstream', '')
+    agent.isAlive = false
+    await estate.pass(4)
+    expect(labelsOf(estate)).toEqual([{ instance: 'fixed', job: 'node' }])
+
+    estate.exempt = ['{job="node"}']
+    estate.reload()
+    await estate.pass(0.2)
+    expect(labelsOf(estate)).toEqual([])
+  })
+})
+
+describe('a rule', { timeout: 120_000 }, () => {
+  it.each([
+    {
+      name: 'whose value never existed, and whose label is renamed',
+      expr: 'm{code="500"}',
+      before: 'm{code="200"} 1',
+      after: 'm{status="200"} 1',
+      says: 'The metric m no longer has the label code. Did you mean status?',
+    },
+    {
+      name: 'whose join has values in a new format',
+      expr: '(a > 5) * on (disk) group_left b',
+      before: 'a{disk="sda"} 1\nb{disk="sda"} 1',
+      after: 'a{disk="/dev/sda"} 1\nb{disk="sda"} 1',
+      says: 'Both sides of a * on (disk) group_left () b have series, but no longer a pair: the values of their labels differ.',
+    },
+    {
+      name: 'whose join has lost the label of on',
+      expr: 'a > 5 and on (pod) b',
+      before: 'a{pod="x"} 1\nb{pod="x"} 1\nb{pod="y"} 1',
+      after: 'a{pod_name="x"} 1\nb{pod="x"} 1\nb{pod="y"} 1',
+      says: 'the left has the labels (), and the right (pod)',
+    },
+    { name: 'with a fallback', expr: 'a / b or c', before: 'a{x="1"} 1\nb{x="1"} 1', after: 'a{y="1"} 1\nb{x="1"} 1' },
+    { name: 'whose join never had a pair', expr: 'a / b', before: 'a{x="1"} 1\nb 1', after: 'a{y="1"} 1\nb 1' },
+    { name: 'on the last Kubernetes job', expr: 'kube_job_active', before: 'kube_job_active 0', after: 'other 1' },
+  ])('$name', async ({ expr, before, after, says }) => {
+    const estate = estateOf()
+    estate.jobs['j'] = ['h']
+    estate.rules = { Rule: expr }
+    estate.setPage('h', before)
+    estate.start()
+    await estate.pass(4)
+    // The upgrade comes with a reboot, so that only the samples know what was before
+    estate.setPage('h', after)
+    await estate.restart(1)
+    expect(await estate.pass(10)).toEqual(says === undefined ? [] : [expect.stringContaining(says)])
+
+    estate.rules = { Rule: `(${expr}) or vector(0) > 1` }
+    estate.reload()
+    await estate.pass(1)
+    expect(labelsOf(estate)).toEqual([])
+  })
+
+  it.each([
+    { after: 'http_backlog_requests', listed: [{ metric: 'http_backlog', rule: 'Rule', rule_group: 'Rule' }] },
+    { after: 'http_backlog_errors', listed: [] },
+    { after: 'http_blocked', listed: [] },
+  ])('whose OTLP metric is followed by $after', async ({ after, listed }) => {
+    const estate = estateOf()
+    const sent = (name: string, instance: string) =>
+      [name, 'target_info'].map((__name__) => ({ __name__, job: 'shop', instance }))
+    const agent = estate.addAgent(sent('http_backlog', 'old'))
+    estate.rules = { Rule: 'http_backlog > 5' }
+    estate.start()
+    await estate.pass(4)
+    agent.series = sent(after, 'new')
+    await estate.pass(10)
+    expect(labelsOf(estate)).toEqual(listed)
+  })
+})

@@ -1,0 +1,60 @@
+// A sender of remote write in virtual time. It keeps what it cannot deliver, and later works off that backlog in order.
+import type { Clock } from '../../../src/core/ports/clock.ts'
+import { staleNaN } from '../../../src/core/model/staleness.ts'
+import { compressed, encodeV1, withStaleMarkers } from '../remote-write.ts'
+
+export type SentLabels = Readonly<Record<string, string>>
+
+/** A backlog takes a twentieth of its length to send. */
+const scrapesPerRequest = 20
+
+export class Agent {
+  /** The series that it sends, all with the value 1. */
+  series: SentLabels[]
+  /** A dead agent loses its backlog, and writes no staleness markers. */
+  isAlive = true
+  readonly #clock: Clock
+  #scrapes: { labels: SentLabels; value: number; timeMs: number }[][] = []
+  #ending: SentLabels[] = []
+
+  constructor(series: SentLabels[], clock: Clock, intervalMs: number, send: (body: Uint8Array) => Promise<boolean>) {
+    this.series = series
+    this.#clock = clock
+    let isSending = false
+    const tick = (): void => {
+      clock.after(intervalMs, tick)
+      if (!this.isAlive) return void (this.#scrapes = [])
+      this.#scrape()
+      if (isSending) return
+      isSending = true
+      const sent = this.#scrapes.slice(0, scrapesPerRequest)
+      void send(requestOf(sent.flat())).then((isDelivered) => {
+        isSending = false
+        if (isDelivered) this.#scrapes.splice(0, sent.length)
+      })
+    }
+    clock.after(intervalMs, tick)
+  }
+
+  /** Ends series with staleness markers, as when discovery drops their targets. */
+  remove(isRemoved: (labels: SentLabels) => boolean): void {
+    this.#ending.push(...this.series.filter(isRemoved))
+    this.series = this.series.filter((labels) => !isRemoved(labels))
+  }
+
+  #scrape(): void {
+    const timeMs = Math.floor(this.#clock.nowMs())
+    this.#scrapes.push([
+      ...this.series.map((labels) => ({ labels, value: 1, timeMs })),
+      ...this.#ending.splice(0).map((labels) => ({ labels, value: staleNaN, timeMs })),
+    ])
+  }
+}
+
+function requestOf(samples: readonly { labels: SentLabels; value: number; timeMs: number }[]): Uint8Array {
+  const series = samples.map(({ labels, value, timeMs }) => ({
+    labels: Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1)),
+    samples: [[value, timeMs] as const],
+  }))
+  return compressed(withStaleMarkers(encodeV1(series)))
+}

@@ -1,0 +1,222 @@
+// Whole servers in virtual time, with scraped jobs, agents, rules, an Alertmanager and the shipped alert `BlindSpot`.
+// Tests change what the hosts and agents send, and look at the list and at what reaches the pager.
+import { parse } from 'yaml'
+import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
+import { blindSpotRuleFile } from '../../../src/alerting/blind-spots/alert-rule.ts'
+import { silentLogger } from '../../../src/core/base/logger.ts'
+import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
+import { seededRng } from '../../../src/core/base/rng.ts'
+import { printLabels } from '../../../src/core/model/labels.ts'
+import type { Scope } from '../../../src/core/model/scope.ts'
+import { WriteReceiver } from '../../../src/ingest/receiver/remote-write.ts'
+import { ReceiverAppender } from '../../../src/server/prometheus/receiving/receiver-appender.ts'
+import { alertmanagerConfigurationOf, configurationOf } from '../../../src/simulation/configuration.ts'
+import { calm } from '../../../src/simulation/faults.ts'
+import { HiveWorld } from '../../../src/simulation/hive-world.ts'
+import { Agent, type SentLabels } from './agent.ts'
+
+export type EstateOptions = Readonly<{
+  isHive: boolean
+  /** All other times are in proportion to it. The default of a server is five minutes. */
+  lookbackMs: number
+  /** In lookbacks. The default of a server is 12. */
+  expectAfter: number
+  retentionMs?: number
+}>
+
+export class Estate {
+  readonly world: HiveWorld
+  readonly names: string[]
+  readonly options: EstateOptions
+  /** By job: the hosts that its service discovery returns. A new job needs `reload`, as do the next two. */
+  readonly jobs: Record<string, string[]> = {}
+  /** Expressions by the name of their alert. */
+  rules: Record<string, string> = {}
+  exempt: string[] = []
+  /** For each notification with firing alerts, their summaries. */
+  readonly notifications: string[][] = []
+  /** What the last notification said is firing. */
+  firing: string[] = []
+  /** The response of the receiver `chat`, which gets all alerts but `BlindSpot`. */
+  chatStatus = 200
+  readonly #pages = new Map<string, string>()
+  readonly #configurations: ReturnType<typeof configurationOf>[] = []
+  readonly #receivers = new WeakMap<object, WriteReceiver>()
+  #requests = 0
+
+  constructor(options: EstateOptions) {
+    this.options = options
+    this.names = options.isHive ? ['a', 'b', 'c'] : ['a']
+    this.world = new HiveWorld(seededRng(1), {
+      shards: options.isHive ? 2 : 1,
+      chunkRangeMs: 7_200_000,
+      storage: { samplesPerChunk: 120 },
+      retentionMs: options.retentionMs,
+      isLone: !options.isHive,
+      isEmbedded: true,
+      configuration: (version) => this.#configurations[version]!,
+      alertmanagerConfiguration: () => this.#alertmanagerConfiguration(),
+    })
+    calm(this.world)
+
+    const { network } = this.world
+    network.serve('self', () => textResponse(this.#ownMetrics()))
+    network.serve('chat', () => ({ status: this.chatStatus }))
+    network.serve('pager', ({ body }) => {
+      const { alerts } = JSON.parse(Buffer.from(body!).toString())
+      this.firing = alerts.filter(({ status }) => status === 'firing').map(({ annotations }) => annotations.summary)
+      if (this.firing.length > 0) this.notifications.push(this.firing)
+      return { status: 200 }
+    })
+  }
+
+  get intervalMs(): number {
+    return this.options.lookbackMs / 5
+  }
+
+  setPage(host: string, text: string): void {
+    if (!this.#pages.has(host)) this.world.network.serve(host, () => textResponse(this.#pages.get(host)!))
+    this.#pages.set(host, text)
+  }
+
+  addAgent(series: SentLabels[]): Agent {
+    return new Agent(series, this.world.clock, this.intervalMs, (body) => this.#write(body))
+  }
+
+  /** Writes the configuration, which running servers load. */
+  reload(): void {
+    const { lookbackMs, expectAfter } = this.options
+    const interval = `${this.intervalMs}ms`
+    const discovered = Object.keys(this.jobs).map((job) => {
+      this.world.network.serve(`sd-${job}`, () => ({
+        status: 200,
+        headers: { 'content-type': 'application/json' },
+        body: Buffer.from(JSON.stringify([{ targets: (this.jobs[job] ?? []).map((host) => `${host}:80`) }])),
+      }))
+      return { job_name: job, http_sd_configs: [{ url: `http://sd-${job}/`, refresh_interval: interval }] }
+    })
+    const main = {
+      global: { scrape_interval: interval, evaluation_interval: interval },
+      rule_files: ['/rules.yml'],
+      scrape_configs: [{ job_name: 'promhive', static_configs: [{ targets: ['self:80'] }] }, ...discovered],
+      blind_spots: { exempt: this.exempt },
+    }
+
+    const { groups } = parse(blindSpotRuleFile)
+    Object.assign(groups[0].rules[0], { for: `${lookbackMs}ms`, keep_firing_for: `${2 * lookbackMs}ms` })
+    groups.push(...Object.entries(this.rules).map(([alert, expr]) => ({ name: alert, rules: [{ alert, expr }] })))
+
+    const files = { '/prometheus.yml': JSON.stringify(main), '/rules.yml': JSON.stringify({ groups }) }
+    const flags = [
+      ...(this.options.isHive ? ['--cluster.nats=nats://simulated'] : []),
+      `--query.lookback-delta=${lookbackMs}ms`,
+      `--blind-spots.expect-after=${expectAfter * lookbackMs}ms`,
+    ]
+    this.world.newestVersion = this.#configurations.push(configurationOf(files, flags)) - 1
+    for (const name of this.names) this.world.reload(name, this.world.newestVersion)
+  }
+
+  start(): void {
+    if (this.#configurations.length === 0) this.reload()
+    this.names.forEach((name, i) => this.world.clock.after(i * 2_000, () => this.world.startNode(name)))
+  }
+
+  /** Crashes all servers, and starts them after so many lookbacks. */
+  async restart(downtime = 0): Promise<void> {
+    for (const name of this.names) this.world.crash(name)
+    await this.pass(downtime)
+    this.start()
+  }
+
+  /** Lets so many lookbacks pass. Returns the messages of all entries that any server has listed meanwhile. */
+  async pass(lookbacks: number): Promise<string[]> {
+    const messages = new Set<string>()
+    for (let step = 0; step < lookbacks * 5; step++) {
+      await this.world.clock.advance(this.intervalMs)
+      for (const { message } of this.lists().flat()) messages.add(message)
+    }
+    // A month would otherwise fill the memory
+    this.world.log.splice(0, this.world.log.length - 1_000)
+    return [...messages]
+  }
+
+  get servers() {
+    return this.names.flatMap((name) => this.world.server(name) ?? [])
+  }
+
+  /** The list of each running server. */
+  lists(scope: Scope | null = null): (readonly BlindSpot[])[] {
+    return this.servers.map(({ roles }) => roles.blindSpots.list(scope).data)
+  }
+
+  async dismissAll(): Promise<void> {
+    const { blindSpots } = this.servers.at(-1)!.roles
+    while (blindSpots.list(null).data.length > 0)
+      await this.world.run(Promise.all(blindSpots.list(null).data.map(({ id }) => blindSpots.dismiss(id, null))))
+  }
+
+  #ownMetrics(): string {
+    const families = this.servers[0]?.roles.blindSpots.metrics() ?? []
+    return families
+      .flatMap(({ name, samples }) => samples.map(({ labels, value }) => `${name}${printLabels(labels)} ${value}`))
+      .join('\n')
+  }
+
+  /** Sends to the running servers in turn, like a load balancer. Resolves to false if the sender has to retry. */
+  async #write(body: Uint8Array): Promise<boolean> {
+    const { servers, world } = this
+    const server = servers[this.#requests++ % servers.length]
+    if (server === undefined) return false
+    if (!this.#receivers.has(server))
+      this.#receivers.set(
+        server,
+        receiverOf(server, () => world.clock.nowMs()),
+      )
+
+    const outcome = this.#receivers.get(server)!.receive('prometheus.WriteRequest', body)
+    const timeout = world.clock.sleep(30_000).then(() => ({ status: 504 }))
+    return (await Promise.race([outcome, timeout])).status < 500
+  }
+
+  #alertmanagerConfiguration() {
+    const config = {
+      route: {
+        receiver: 'chat',
+        group_by: ['alertname'],
+        group_wait: '10s',
+        group_interval: `${this.options.lookbackMs}ms`,
+        repeat_interval: '100h',
+        routes: [{ matchers: ['alertname=BlindSpot'], receiver: 'pager' }],
+      },
+      receivers: ['pager', 'chat'].map((name) => ({ name, webhook_configs: [{ url: `http://${name}/` }] })),
+    }
+    return alertmanagerConfigurationOf(JSON.stringify(config), [
+      '--web.external-url=http://hive',
+      '--cluster.listen-address=',
+    ])
+  }
+}
+
+const textResponse = (text: string) => ({
+  status: 200,
+  headers: { 'content-type': 'text/plain' },
+  body: Buffer.from(`${text}\n`),
+})
+
+/** Connects a receiver of remote write as src/server/prometheus/server.ts does. */
+export function receiverOf({ storage, roles }: Estate['servers'][number], nowMs: () => number): WriteReceiver {
+  const appender = new ReceiverAppender()
+  appender.connect(storage.appender.receiving())
+  appender.onSamples = () => roles.ruleStore.noteReceived()
+  appender.onSeries = (labels) => roles.blindSpotChecks!.noteReceived(labels)
+  return new WriteReceiver({
+    appender,
+    nowMs,
+    logger: silentLogger,
+    metrics: new MetricsRegistry(),
+    accepted: ['prometheus.WriteRequest'],
+    typeAndUnitLabels: false,
+    startTimestampZeros: false,
+    seed: 1,
+  })
+}
