@@ -257,6 +257,10 @@ export class EmbeddedPeer implements Peer {
     return this.#hive === null || this.#hive.addresses('down').length === 0
   }
 
+  get isOutsideHive(): boolean {
+    return this.#hive?.isMember === false
+  }
+
   /** Whether all peers have the same alerts: only those in the hive exchange them, and gossip peers do not. */
   get sharesAlerts(): boolean {
     return this.#hive !== null && this.members().length === this.#hive.members().length

@@ -103,6 +103,8 @@ export interface Peer {
   position(): number
   /** How many peer timeouts this peer waits before it notifies. Default: its position. */
   turns?(): number
+  /** Whether this node was drained or fenced. It then sends no notifications, and its hive ignores its state. */
+  readonly isOutsideHive?: boolean
   /** Whether all members have the same alerts. Default: that depends on the senders. */
   readonly sharesAlerts?: boolean
   /** While the server's rules may still confirm the stored alerts: when it started, or resumed after a freeze. */

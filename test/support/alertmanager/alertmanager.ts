@@ -7,7 +7,7 @@ import { startEdge, type EdgeOptions } from '../../../src/web/api/edge/server.ts
 import { NotificationMetrics } from '../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
 import type { Notification, Receiver, SendResult } from '../../../src/alerting/alertmanager/notification.ts'
 import { NotificationStore } from '../../../src/alerting/alertmanager/notification-log.ts'
-import { lonePeer } from '../../../src/alerting/alertmanager/shared-state.ts'
+import { lonePeer, type Peer } from '../../../src/alerting/alertmanager/shared-state.ts'
 import { Scheduler } from '../../../src/alerting/alertmanager/schedules/scheduler.ts'
 import { SilenceStore } from '../../../src/alerting/alertmanager/silences.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
@@ -51,7 +51,7 @@ export async function startAlertmanager(
   yaml: string,
   options: Partial<AlertmanagerOptions> = {},
   corsOrigin = '',
-  more: Readonly<{ rpc?: Partial<RpcLimits>; webConfig?: EdgeOptions['webConfig'] }> = {},
+  more: Readonly<{ rpc?: Partial<RpcLimits>; webConfig?: EdgeOptions['webConfig']; peer?: Peer }> = {},
 ): Promise<AlertmanagerRig> {
   const clock = new VirtualClock(Date.parse('2026-01-02T03:04:05Z'))
   const metrics = new MetricsRegistry()
@@ -90,7 +90,7 @@ export async function startAlertmanager(
       runtime: testRuntime(clock),
       silences,
       log: new NotificationStore(state),
-      peer: lonePeer,
+      peer: more.peer ?? lonePeer,
       openReceivers: (_, used) => ({
         receivers: new Map(Array.from(used, (name) => [name, [receiver]])),
         routeLabels: ({ route }) => Object.entries(route.labels).flat(),

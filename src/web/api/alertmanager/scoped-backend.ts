@@ -11,6 +11,7 @@ import type { Scope } from '../../../core/model/scope.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import type { Route } from '../edge/routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
+import { forMembersOnly } from './drained-node.ts'
 import { scopedSchedules, scopedSilences } from './scoped-silences.ts'
 
 /** Grafana needs a route, also from a tenant that has saved none. */
@@ -21,7 +22,8 @@ export function withScopes(
   backend: AlertmanagerBackend,
   build: (backend: AlertmanagerBackend) => readonly Route[],
 ): Route[] {
-  return scopedRoutes((scope) => build(scope === null ? backend : scopedBackend(backend, scope)))
+  const routes = scopedRoutes((scope) => build(scope === null ? backend : scopedBackend(backend, scope)))
+  return routes.map((route) => forMembersOnly(route, backend))
 }
 
 function scopedBackend(backend: AlertmanagerBackend, scope: Scope): AlertmanagerBackend {

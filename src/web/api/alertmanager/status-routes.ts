@@ -12,6 +12,7 @@ import { plain, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import { apiTime, json } from './responses.ts'
 import { allReceivers, type AlertmanagerBackend } from './backend.ts'
+import { requireMember } from './drained-node.ts'
 import { matchersOf } from './filters.ts'
 
 export type VersionInfo = Readonly<
@@ -88,11 +89,16 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
 /** @param metrics returns all metrics. */
 export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promise<readonly MetricFamily[]>): Route[] {
   const writer = new FamilyWriter()
+  const ready = (text: string) => {
+    // So that load balancers avoid a drained node
+    requireMember(backend)
+    return plain(200, text)
+  }
   return [
-    ...['/-/healthy', '/-/ready'].flatMap((path): Route[] => [
-      { methods: ['GET'], path, right: 'none', handler: () => plain(200, 'OK') },
-      { methods: ['HEAD'], path, right: 'none', handler: () => plain(200, '') },
-    ]),
+    { methods: ['GET'], path: '/-/healthy', right: 'none', handler: () => plain(200, 'OK') },
+    { methods: ['HEAD'], path: '/-/healthy', right: 'none', handler: () => plain(200, '') },
+    { methods: ['GET'], path: '/-/ready', right: 'none', handler: () => ready('OK') },
+    { methods: ['HEAD'], path: '/-/ready', right: 'none', handler: () => ready('') },
     {
       methods: ['POST'],
       path: '/-/reload',

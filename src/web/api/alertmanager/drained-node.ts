@@ -1,0 +1,23 @@
+// The Alertmanager of a drained node refuses alerts and silences, because nothing that it stores reaches its hive.
+// Clients treat status 503 as a reason to retry, or to use another Alertmanager.
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Route } from '../edge/routes.ts'
+import type { AlertmanagerBackend } from './backend.ts'
+
+/** Throws UNAVAILABLE on a drained node. */
+export function requireMember({ peer }: AlertmanagerBackend): void {
+  if (peer.isOutsideHive === true)
+    throw new PromhiveError('UNAVAILABLE', 'this node was drained: use the Alertmanager of a member of the hive')
+}
+
+/** Leaves a route as it is unless it takes alerts, or changes silences, schedules or acknowledgements. */
+export function forMembersOnly(route: Route, backend: AlertmanagerBackend): Route {
+  if (route.right !== 'write' && route.right !== 'silence') return route
+  return {
+    ...route,
+    handler: (request) => {
+      requireMember(backend)
+      return route.handler(request)
+    },
+  }
+}
