@@ -3,6 +3,7 @@
 //
 // Nodes of different releases work together, so no subject or field may be renamed, and a new field must be optional.
 // test/compatibility/messages.test.ts checks both.
+import type { ReceiverStatus } from '../http/cluster-responses.ts'
 import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { AppendReport } from './append-report.ts'
 import type { DocumentDigests, DocumentLock, Version } from './document-messages.ts'
@@ -53,6 +54,8 @@ export type SetupSummary = Readonly<{
   jobs: NamedChecksums
   /** The addresses of receivers and Alertmanagers to which the sender cannot connect. */
   missingReceivers?: readonly string[]
+  /** Releases before 0.10 omit it. */
+  receivers?: ReceiverStatus
   /** The number of the sender's targets that no other member knows. */
   soleTargets?: number
   /** The hashes of the labels of those targets of the sender whose label `__promhive_node__` names it. */
@@ -116,6 +119,11 @@ export const subjects = {
    * targets, and asks again.
    */
   probeTargets: (node: NodeId) => requestSubject<readonly number[], ProbeResult>(`hive.probe.${node}`),
+  /**
+   * Makes the receiver test its routes to all receivers of notifications. Without a response, as from releases before
+   * 0.10, its last summary stays in use.
+   */
+  testReceivers: (node: NodeId) => requestSubject<null, ReceiverStatus>(`hive.test-receivers.${node}`),
   /**
    * Elects between the servers of HA pairs, and returns a timeline for each claim. Without a response, the requester
    * tries the next node, and finally runs the election itself.

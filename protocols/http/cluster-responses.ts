@@ -19,6 +19,16 @@ export type AssignedTarget = Readonly<{
   node: string
 }>
 
+export type FailingReceiver = Readonly<{
+  /** The receiver and its integration, such as `team/slack[0]`. */
+  name: string
+  failedSecondsAgo: number
+  /** Whether another node has delivered since the failures on this node began. */
+  isDeliveredByOthers: boolean
+}>
+
+export type ReceiverStatus = Pick<ClusterNodeStatus, 'unreachableReceivers' | 'failingReceivers'>
+
 export type ClusterNodeStatus = Readonly<{
   number: number
   name: string
@@ -34,6 +44,13 @@ export type ClusterNodeStatus = Readonly<{
   scrapes?: 'failing' | 'handed-over' | undefined
   /** The addresses of receivers and Alertmanagers to which the node cannot connect, if any. */
   missingReceivers?: readonly string[]
+  /**
+   * Like `missingReceivers`, which has only those that depend on the machine, but of all receivers. Absent until the
+   * node has tested all: for `ok-to-stop` or `drain`, or after a failed delivery.
+   */
+  unreachableReceivers?: readonly string[]
+  /** The integrations to which the node's last delivery has failed, within the last day, if any. */
+  failingReceivers?: readonly FailingReceiver[]
   /** The number of targets that no other member knows, if any. */
   soleTargets?: number
   /** The targets on loopback that mean the node's machine, as far as the responding node knows them. */

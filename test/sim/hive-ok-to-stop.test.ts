@@ -18,6 +18,7 @@ async function hiveOf(names, options = {}) {
       unsettled: () => member.unsettled(),
       natsFull: () => null,
       warnings: () => [],
+      testReceivers: async () => {},
       nodeReports: () => member.nodeReports(),
       natsHealth: { servers: [], redundancy: 'redundant', laggingNow: async () => lagging },
     })

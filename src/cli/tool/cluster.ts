@@ -16,13 +16,14 @@ import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { assignmentReport } from './cluster/assignment-report.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
-import { aliveWarning, drainWarnings, needsAssignment } from './cluster/drain-warnings.ts'
+import { aliveWarning, drainWarnings, needsAssignment, needsConfirmation } from './cluster/drain-warnings.ts'
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
 import { giveToOwner, restoreBackup, retentionNotice, targetOwnersNotice } from './restore-backup.ts'
 import { isInteractive, progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
 import { addServiceVerbs } from '../join/commands.ts'
+import { terminalDialog } from '../init/dialog.ts'
 import { defaultUrl } from '../init/local-service.ts'
 import { readableDefaults } from './readable-defaults.ts'
 
@@ -102,7 +103,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
         : hive.drain(drain.args, { wait: wait !== false, force: force === true }),
   )
     .option('--dead', 'the nodes are gone for good: if NATS has lost its quorum with them, start it anew on the others')
-    .option('--force', 'drain even if targets on loopback are left without a machine')
+    .option('--force', 'do not ask, and drain even if targets on loopback are left without a machine')
     .option(...noWait)
   const assign: Command = verb(
     'assign <node> <instance...>',
@@ -221,6 +222,11 @@ class Hive {
       return exitCodes.failure
     }
 
+    if (!force && isInteractive() && needsConfirmation(before, names) && !(await this.#confirmDrain(names))) {
+      this.#io.printError('Nothing was drained.')
+      return exitCodes.failure
+    }
+
     const parameters = names.map((name): [string, string] => ['node', name])
     let status = await this.#sendOrder('drain', parameters)
 
@@ -230,6 +236,15 @@ class Hive {
       if (node === undefined || node.state === 'member') status = await this.#sendOrder('drain', [['node', name]])
     }
     return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
+  }
+
+  async #confirmDrain(names: readonly string[]): Promise<boolean> {
+    const dialog = terminalDialog(process.stderr, () => this.#io.flush(), 'Nothing was drained.')
+    try {
+      return /^y/i.test(await dialog.ask(`Alerts may no longer reach you. Drain ${names.join(', ')} anyway?`, 'no'))
+    } finally {
+      dialog.close()
+    }
   }
 
   async drainDead(names: readonly string[], wait: boolean): Promise<ExitCode> {
@@ -251,7 +266,7 @@ class Hive {
 
   /** Returns the status that the warnings are based on. */
   async #warnOfLosses(drained: readonly string[]): Promise<ClusterStatus> {
-    const status = await readClusterStatus(this.#client)
+    const status = await readClusterStatus(this.#client, { testsReceivers: true })
     for (const warning of drainWarnings(status, drained)) this.#io.printError(`Warning: ${warning}.`)
     return status
   }

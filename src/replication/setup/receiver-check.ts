@@ -1,45 +1,101 @@
 // Tests whether this node can connect to the servers that get its notifications, alerts and samples. It takes the route
 // of the real requests, and sends these servers nothing.
+//
+// Only the routes that depend on the machine are tested regularly. All routes are tested when an operator asks whether
+// another node can be stopped, and when a delivery of this node begins to fail. A closed route is tested until it opens.
+import type { ReceiverStatus } from '../../../protocols/http/cluster-responses.ts'
 import { printAddress, type Address } from '../../core/model/net/address.ts'
 import { distinctRoutes, type ServerRoute } from '../../core/model/net/server-route.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { RouteTester } from '../../core/ports/route-tester.ts'
 
+/** An integration whose attempts on this node have all failed from `sinceMs` to `atMs`, by the wall clock. */
+export type OwnFailure = Readonly<{ name: string; sinceMs: number; atMs: number; isDeliveredByOthers: boolean }>
+
 export type ReceiverCheckDependencies = Readonly<{
   /** The routes in use, perhaps with duplicates. */
   routes: () => readonly ServerRoute[]
+  failures: () => readonly OwnFailure[]
   tester: RouteTester
   clock: Clock
 }>
 
+/** For the checks of a machine that joins. */
 const routesMax = 64
+const connectionsMax = 256
 /** A server that has accepted a connection is left alone for this long, because mail servers log each one. */
 const trustedForMs = 300_000
+/** A node that notifies only when others fail may never try again, so its failure must end by itself. */
+const failureShownForMs = 86_400_000
 
 export class ReceiverCheck {
-  /** The addresses that the last poll could not reach. All nodes name a receiver by the same address. */
-  missing: readonly string[] = []
   readonly #deps: ReceiverCheckDependencies
   /** By route, as JSON: when it was last open. */
   readonly #openMs = new Map<string, number>()
+  /** The routes, as JSON, that were closed in their last test. */
+  readonly #closed = new Set<string>()
+  /** When the last test of all routes began, by the wall clock; null if none has ended. */
+  #allTestedMs: number | null = null
+  /** When a closed route last opened, by the wall clock. */
+  #reopenedMs = -Infinity
+  #testOfAll: Promise<void> | null = null
 
   constructor(deps: ReceiverCheckDependencies) {
     this.#deps = deps
   }
 
-  /** Tests the routes for which each machine needs something of its own: a server on loopback, or variables. */
-  async poll(): Promise<void> {
-    const sinceMs = this.#deps.clock.monotonicMs() - trustedForMs
-    const due = distinctRoutes(this.#deps.routes()).filter(
-      (route) =>
-        this.#machineDependentAddress(route) !== null &&
-        (this.#openMs.get(JSON.stringify(route)) ?? -Infinity) <= sinceMs,
-    )
+  /** The addresses of the closed routes that depend on the machine. All nodes name a receiver by the same address. */
+  get missing(): readonly string[] {
+    return distinctAddresses(this.#closedRoutes.flatMap((route) => this.#machineDependentAddress(route) ?? []))
+  }
 
-    const open = await this.#openAmong(due)
-    const closed = due.filter((route) => !open.includes(route))
-    this.missing = [...new Set(closed.map((route) => printAddress(this.#machineDependentAddress(route)!)))]
+  get status(): ReceiverStatus {
+    const nowMs = this.#deps.clock.nowMs()
+    // A failure from before a route opened is taken to be caused by that route
+    const sinceMs = Math.max(this.#reopenedMs, nowMs - failureShownForMs)
+    const failingReceivers = this.#deps
+      .failures()
+      .filter(({ atMs }) => atMs > sinceMs)
+      .map(({ name, atMs, isDeliveredByOthers }) => ({
+        name,
+        failedSecondsAgo: Math.max(0, Math.round((nowMs - atMs) / 1000)),
+        isDeliveredByOthers,
+      }))
+    const unreachable = this.#closedRoutes.map((route) => this.#machineDependentAddress(route) ?? route.server)
+    return {
+      ...(this.#allTestedMs !== null && { unreachableReceivers: distinctAddresses(unreachable) }),
+      ...(failingReceivers.length > 0 && { failingReceivers }),
+    }
+  }
+
+  get #closedRoutes(): ServerRoute[] {
+    if (this.#closed.size === 0) return []
+    return distinctRoutes(this.#deps.routes()).filter((route) => this.#closed.has(JSON.stringify(route)))
+  }
+
+  /** Tests the closed routes, and those for which each machine needs a server on loopback or variables of its own. */
+  async poll(): Promise<void> {
+    const { routes, failures, clock } = this.#deps
+    if (failures().some(({ sinceMs }) => sinceMs > (this.#allTestedMs ?? -Infinity))) return this.testAll()
+
+    const sinceMs = clock.monotonicMs() - trustedForMs
+    const isDue = (route: ServerRoute): boolean => {
+      const key = JSON.stringify(route)
+      if (this.#closed.has(key)) return true
+      return this.#machineDependentAddress(route) !== null && (this.#openMs.get(key) ?? -Infinity) <= sinceMs
+    }
+    await this.#openAmong(distinctRoutes(routes()).filter(isDue))
+  }
+
+  /** Callers share a test that is running. */
+  testAll(): Promise<void> {
+    const { routes, clock } = this.#deps
+    const startMs = clock.nowMs()
+    this.#testOfAll ??= this.#openAmong(distinctRoutes(routes()))
+      .then(() => void (this.#allTestedMs = startMs))
+      .finally(() => (this.#testOfAll = null))
+    return this.#testOfAll
   }
 
   /** The routes that work from this node now, and that must therefore work from a new node too. */
@@ -56,11 +112,24 @@ export class ReceiverCheck {
   }
 
   async #openAmong(routes: readonly ServerRoute[]): Promise<ServerRoute[]> {
-    const { tester, clock } = this.#deps
-    const areOpen = await Promise.all(routes.map((route) => tester.isOpen(route)))
+    const areOpen: boolean[] = []
+    for (let start = 0; start < routes.length; start += connectionsMax)
+      areOpen.push(...(await Promise.all(routes.slice(start, start + connectionsMax).map((one) => this.#test(one)))))
+    return routes.filter((_, i) => areOpen[i])
+  }
 
-    const open = routes.filter((_, i) => areOpen[i])
-    for (const route of open) this.#openMs.set(JSON.stringify(route), clock.monotonicMs())
-    return open
+  async #test(route: ServerRoute): Promise<boolean> {
+    const { tester, clock } = this.#deps
+    const key = JSON.stringify(route)
+    if (!(await tester.isOpen(route))) {
+      this.#closed.add(key)
+      return false
+    }
+
+    this.#openMs.set(key, clock.monotonicMs())
+    if (this.#closed.delete(key)) this.#reopenedMs = clock.nowMs()
+    return true
   }
 }
+
+const distinctAddresses = (addresses: readonly Address[]): string[] => [...new Set(addresses.map(printAddress))]

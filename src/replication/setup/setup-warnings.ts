@@ -1,11 +1,13 @@
 // Warns of setups in which results depend on the node that does the work: in the log, in the hive's status, and by
 // metrics. Some are evident from this node's settings (risky-settings.ts). To find the others, each node publishes a
 // summary of its flags and targets (setup-differences.ts), with the receivers that it lacks (receiver-check.ts).
-import { publish, subscribe } from '../../../cluster/messaging.ts'
+import { requestDeadlineMs } from '../../../actors/membership/timers.ts'
+import { publish, sendRequest, serve, subscribe } from '../../../cluster/messaging.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { subjects, type SetupSummary } from '../../../protocols/bus/subjects.ts'
+import type { ReceiverStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes, otherNodes } from '../../../protocols/http/node-states.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -19,7 +21,12 @@ import { riskySettings, type RiskySetting } from './risky-settings.ts'
 import { differenceKinds, differencesOf, summaryOf, type Difference } from './setup-differences.ts'
 
 export type SetupDependencies = NodeSetup &
-  Readonly<{ receivers: Pick<ReceiverCheck, 'missing' | 'poll'>; bus: Bus; clock: Clock; logger: Logger }>
+  Readonly<{
+    receivers: Pick<ReceiverCheck, 'missing' | 'status' | 'poll' | 'testAll'>
+    bus: Bus
+    clock: Clock
+    logger: Logger
+  }>
 
 /** `node` is the name of the other node. */
 type NodeDifference = Difference & Readonly<{ node: string }>
@@ -38,6 +45,8 @@ export class SetupWarnings {
   readonly #deps: SetupDependencies
   /** The latest summary of each node, by its number. */
   readonly #summaries = new Map<number, SetupSummary>()
+  /** From summaries, and from the responses to `testReceivers`. */
+  readonly #receiverStatuses = new Map<number, ReceiverStatus>()
   readonly #cleanups: readonly (() => void)[]
   /** When each current difference was first seen, by its key. */
   #differingSinceMs = new Map<string, number>()
@@ -51,7 +60,11 @@ export class SetupWarnings {
     const afterDiscovery = deps.clock.after(firstDiscoveryMs, () => this.#check())
     this.#cleanups = [
       () => afterDiscovery.cancel(),
-      subscribe(deps.bus, subjects.setup, (summary) => void this.#summaries.set(summary.node, summary)),
+      subscribe(deps.bus, subjects.setup, (summary) => {
+        this.#summaries.set(summary.node, summary)
+        this.#receiverStatuses.set(summary.node, summary.receivers ?? {})
+      }),
+      serve(deps.bus, subjects.testReceivers(deps.membership.number), () => this.#testOwnReceivers()),
       every(deps.clock, checkEveryMs, () => this.#check()),
     ]
     this.#check()
@@ -67,6 +80,30 @@ export class SetupWarnings {
     const { membership, receivers } = this.#deps
     if (!this.#hasSeveralMachines || !membership.isAlive(node)) return []
     return node === membership.number ? receivers.missing : (this.#summaries.get(node)?.missingReceivers ?? [])
+  }
+
+  receiverStatusOf(node: number): ReceiverStatus {
+    const { membership, receivers } = this.#deps
+    if (!membership.isAlive(node)) return {}
+    return node === membership.number ? receivers.status : (this.#receiverStatuses.get(node) ?? {})
+  }
+
+  /** Makes all live nodes test their routes to all receivers, for `receiverStatusOf`. */
+  async testReceivers(): Promise<void> {
+    const { membership, bus } = this.#deps
+    const testOn = async (node: number): Promise<void> =>
+      void this.#receiverStatuses.set(
+        node,
+        await sendRequest(bus, subjects.testReceivers(node), null, requestDeadlineMs),
+      )
+    const others = otherNodes(membership.table, membership.number).filter(({ number }) => membership.isAlive(number))
+    await Promise.allSettled([this.#testOwnReceivers(), ...others.map(({ number }) => testOn(number))])
+  }
+
+  async #testOwnReceivers(): Promise<ReceiverStatus> {
+    const { receivers } = this.#deps
+    if (this.#hasSeveralMachines) await receivers.testAll()
+    return receivers.status
   }
 
   /** The number of targets that only this live node knows. */
@@ -148,6 +185,7 @@ export class SetupWarnings {
       publish(bus, subjects.setup, {
         ...own,
         missingReceivers: receivers.missing,
+        receivers: receivers.status,
         soleTargets: this.soleTargetsOf(own.node),
         labelledTargets: labelled.slice(0, labelledTargetsMax).map(({ labelsHash }) => labelsHash!),
       })
@@ -166,6 +204,7 @@ export class SetupWarnings {
       list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
     for (const { name, address } of this.#missingReceivers)
       list.push(`The node ${name} cannot connect to the receiver at ${address}. ${receiverAdvice(address)}`)
+    list.push(...this.#unreachableWarnings())
 
     for (const warning of list) if (!this.#warnings.includes(warning)) logger.warn({}, warning)
     this.#warnings = list
@@ -178,6 +217,15 @@ export class SetupWarnings {
       const warning = collisionWarning(labelled, name, hashes ?? [])
       return warning === null ? [] : [{ kind: 'colliding-targets', warning }]
     })
+  }
+
+  /** For the receivers that do not depend on the machine. They have no metric, because they are not tested regularly. */
+  #unreachableWarnings(): string[] {
+    return currentNodes(this.#deps.membership.table).flatMap(({ number, name }) =>
+      (this.receiverStatusOf(number).unreachableReceivers ?? [])
+        .filter((address) => !this.missingReceiversOf(number).includes(address))
+        .map((address) => `The node ${name} cannot connect to the receiver at ${address}. Check its DNS and firewall`),
+    )
   }
 
   /** The flags and jobs whose checksums differ on other live nodes. */

@@ -14,7 +14,7 @@ import type { LocalTargetHome } from '../../../cluster/placement/local-target-ho
 import { shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
-import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import type { ClusterNodeStatus, ClusterStatus, ReceiverStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { withoutCredentials } from '../../core/model/net/url.ts'
 import { goneStatus } from '../replicas/data-loss-logger.ts'
@@ -25,6 +25,7 @@ export type NodeDetails = Readonly<{
   unsettled: () => readonly string[]
   /** The addresses of the receivers to which a node cannot connect. */
   missingReceiversOf?: (node: number) => readonly string[]
+  receiverStatusOf?: (node: number) => ReceiverStatus
   /** The number of targets that only one node knows. */
   soleTargetsOf?: (node: number) => number
 }>
@@ -40,10 +41,14 @@ export function clusterStatus(
   const space = diskSpaceOf(membership)
   const underWay = [...stepsLeft(membership, space), ...(details?.unsettled() ?? [])]
   const work = membership.workShares()
-  const setupStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers' | 'soleTargets'> => {
+  const setupStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers' | 'soleTargets'> & ReceiverStatus => {
     const missingReceivers = details?.missingReceiversOf?.(node) ?? []
     const soleTargets = details?.soleTargetsOf?.(node) ?? 0
-    return { ...(missingReceivers.length > 0 && { missingReceivers }), ...(soleTargets > 0 && { soleTargets }) }
+    return {
+      ...(missingReceivers.length > 0 && { missingReceivers }),
+      ...details?.receiverStatusOf?.(node),
+      ...(soleTargets > 0 && { soleTargets }),
+    }
   }
 
   return {

@@ -7,6 +7,7 @@ import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import { assignCommand, describeTargets } from './local-target-texts.ts'
+import { receiverLosses } from './receiver-losses.ts'
 
 type Nodes = readonly ClusterNodeStatus[]
 
@@ -50,7 +51,7 @@ export function lossesWithout(departure: Departure, hive: HiveFacts): Loss[] {
   return [
     ...shardLosses(departure, remaining, hive),
     ...workLosses(remaining),
-    ...receiverLosses(departure, remaining),
+    ...receiverLosses(departure.nodes, remaining),
     ...soleTargetLosses(departure),
     ...localTargetLosses(departure, hive),
   ]
@@ -133,21 +134,6 @@ function* workLosses(remaining: Nodes): Iterable<Loss> {
       advice: 'Check the DNS and the firewalls of the other machines',
       isObstacle: true,
     }
-}
-
-function* receiverLosses({ nodes }: Departure, remaining: Nodes): Iterable<Loss> {
-  for (const address of remaining[0]!.missingReceivers ?? []) {
-    const reaches = ({ missingReceivers = [] }: ClusterNodeStatus): boolean => !missingReceivers.includes(address)
-    if (remaining.some(reaches)) continue
-
-    yield {
-      consequence: `no node would reach the receiver at ${address}`,
-      reason: `no other node reaches the receiver at ${address}`,
-      advice: 'Make it reachable from another machine',
-      // A receiver that no node reaches must not prevent every reboot and upgrade
-      isObstacle: nodes.some((node) => node.alive && reaches(node)),
-    }
-  }
 }
 
 /** These are no obstacle: while a new configuration spreads, the first node that has it must be restartable. */

@@ -20,6 +20,7 @@ export type StatusSources = NodeDetails &
     natsFull: () => string | null
     warnings: () => readonly string[]
     whyNotAvailable: ClusterBackend['whyNotAvailable']
+    testReceivers: ClusterBackend['testReceivers']
     nodeReports: () => Promise<StopFacts['reports']>
     natsHealth: NatsHealth
     /** Whether the nodes run in Kubernetes pods, whose addresses do not tell machines apart. */
@@ -53,12 +54,14 @@ export function clusterBackend(
     },
     whyNotReady: () => membership.clocks.problem,
     whyNotAvailable: () => sources?.whyNotAvailable() ?? null,
+    testReceivers: async () => sources?.testReceivers(),
     async okToStop(nameOrNumber) {
       // Without a name, the question is about this node
       const number = nameOrNumber === '' ? membership.number : find(nameOrNumber).number
       const [reports = new Map(), laggingServers = null] = await Promise.all([
         sources?.nodeReports(),
         sources?.natsHealth.laggingNow(),
+        sources?.testReceivers(),
       ])
 
       const status = this.status()

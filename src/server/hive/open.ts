@@ -124,6 +124,8 @@ function apiBackendOf(
       natsFull: () => hive.natsFull(),
       warnings: () => [...storage.warnings(), ...(setupWarnings()?.list ?? [])],
       missingReceiversOf: (node) => setupWarnings()?.missingReceiversOf(node) ?? [],
+      receiverStatusOf: (node) => setupWarnings()?.receiverStatusOf(node) ?? {},
+      testReceivers: async () => setupWarnings()?.testReceivers(),
       soleTargetsOf: (node) => setupWarnings()?.soleTargetsOf(node) ?? 0,
       whyNotAvailable: () => storage.whyNotAvailable(),
       nodeReports: () => storage.nodeReports(),

@@ -32,7 +32,8 @@ export async function watchSetup(
     ]
   }
 
-  const receivers = new ReceiverCheck({ ...deps, routes })
+  const failures = () => alertmanager?.running()?.deliveries.ownFailures() ?? []
+  const receivers = new ReceiverCheck({ ...deps, routes, failures })
   const isBucketDirectory = await hasFilesystemBucket(settings, disk)
   return { warnings: new SetupWarnings({ ...deps, receivers, isBucketDirectory }), receivers }
 }

@@ -1,6 +1,11 @@
 // The status, `ok-to-stop` and `drain` must agree on what is lost without a node.
 import { expect, it } from 'vitest'
-import { aliveWarning, drainWarnings, needsAssignment } from '../../../src/cli/tool/cluster/drain-warnings.ts'
+import {
+  aliveWarning,
+  drainWarnings,
+  needsAssignment,
+  needsConfirmation,
+} from '../../../src/cli/tool/cluster/drain-warnings.ts'
 import { stopCheck } from '../../../src/replication/maintenance/stop-obstacles.ts'
 import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
 
@@ -8,8 +13,7 @@ const noMail = { missingReceivers: ['localhost:25'] }
 const mailLoss = 'Without a, no node would reach the receiver at localhost:25'
 const mailWarning = `${mailLoss}. Make it reachable from another machine`
 
-/** What the three commands say about the node a. */
-function verdicts({ ready = ['a', 'b', 'c'], cutOff = false, ...changes }) {
+function statusOf({ ready = ['a', 'b', 'c'], cutOff = false, ...changes }) {
   const healthy = { state: 'member', alive: true, configuration: '1' }
   const nodes = ['a', 'b', 'c'].map((name, number) => ({
     ...healthy,
@@ -18,7 +22,14 @@ function verdicts({ ready = ['a', 'b', 'c'], cutOff = false, ...changes }) {
     address: `http://${name}`,
     ...changes[name],
   }))
-  const status = { node: 'b', nodes, shards: [{ ready }], cutOff }
+  return { node: 'b', nodes, shards: [{ ready }], cutOff }
+}
+
+/** What the three commands say about the node a. */
+function verdicts(hive) {
+  const status = statusOf(hive)
+  const { nodes } = status
+  const [{ ready }] = status.shards
   const reportOf = ({ name }) => ({ inSync: ready.includes(name) ? [0] : [], incomplete: [] })
   const reports = new Map(nodes.filter(({ alive }) => alive).map((node) => [node.number, reportOf(node)]))
 
@@ -103,6 +114,42 @@ it.each([
   },
 ])('with $name', ({ hive, expected }) => {
   expect(verdicts(hive)).toEqual({ survives: 'yes', reasons: [], warnings: [], drain: [], ...expected })
+})
+
+const [open, closed] = [{ unreachableReceivers: [] }, { unreachableReceivers: ['pager:443'] }]
+const failing = (changes = {}) => ({
+  failingReceivers: [{ name: 'team/slack[0]', failedSecondsAgo: 60, isDeliveredByOthers: true, ...changes }],
+})
+
+it.each([
+  { name: 'only it reaches a receiver', a: open, b: closed, c: closed, verdict: 'obstacle' },
+  { name: 'another node reaches it', a: open, b: closed, c: open, verdict: 'no loss' },
+  { name: 'no node reaches it', a: closed, b: closed, c: closed, verdict: 'warning' },
+  { name: 'it runs a release that tests no routes', a: {}, b: closed, c: closed, verdict: 'warning' },
+  { name: 'another node runs such a release', a: open, b: closed, c: {}, verdict: 'no loss' },
+  { name: 'a new test finds a route open', a: open, b: noMail, c: { ...noMail, ...open }, verdict: 'no loss' },
+  { name: 'only it delivers', a: {}, b: failing(), c: failing(), verdict: 'obstacle' },
+  { name: 'another node has not failed', a: {}, b: failing(), c: {}, verdict: 'no loss' },
+  { name: 'it fails too', a: failing(), b: failing(), c: failing(), verdict: 'warning' },
+  {
+    name: 'it has not tried',
+    a: {},
+    b: failing({ isDeliveredByOthers: false }),
+    c: { alive: false },
+    verdict: 'warning',
+  },
+  {
+    name: 'the failure is old',
+    a: {},
+    b: failing({ failedSecondsAgo: 3_600 }),
+    c: { alive: false },
+    verdict: 'warning',
+  },
+])('the stop of a node gets $verdict if $name', ({ verdict, ...hive }) => {
+  const { reasons, warnings } = verdicts(hive)
+  const isAsked = needsConfirmation(statusOf(hive), ['a'])
+  const counts = { obstacle: [1, 0], warning: [0, 1], 'no loss': [0, 0] }[verdict]
+  expect([reasons.length, warnings.length, isAsked]).toEqual([...counts, verdict === 'obstacle'])
 })
 
 const ownMetrics = { localTargets: [{ job: 'prometheus', instance: 'localhost:9090' }] }

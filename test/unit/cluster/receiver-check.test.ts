@@ -29,7 +29,7 @@ receivers: [{ name: team, webhook_configs: [{ url: 'http://127.0.0.1:9093/' }, {
 `
 
 /** Nothing is dialed: the addresses in `closed` fail, and all others work. */
-function checkWith(closed, { yaml = text, environment = {} } = {}) {
+function checkWith(closed, { yaml = text, environment = {}, failures = [] } = {}) {
   const clock = simulatedClock(0)
   const dialed = []
   const { proxyOf } = nodeRouteTester(environment)
@@ -41,7 +41,7 @@ function checkWith(closed, { yaml = text, environment = {} } = {}) {
   const alertmanager = { config: configOf(yaml), saved: new Map([['team', configOf(savedText)]]) }
   const disk = { read: () => utf8Bytes('http://[::1]:2525/secret\r\n') }
   const routes = () => receiverRoutes(alertmanager, new Destinations(['http://127.0.0.1:9093']), disk)
-  const check = new ReceiverCheck({ routes, tester: { proxyOf, isOpen }, clock })
+  const check = new ReceiverCheck({ routes, failures: () => failures, tester: { proxyOf, isOpen }, clock })
   return { check, clock, dialed }
 }
 
@@ -103,6 +103,43 @@ it('polls only loopback, and a working server only every five minutes', async ()
   await clock.advance(300_000)
   await check.poll()
   expect(check.missing).toEqual(['[::1]:2525'])
+})
+
+it('tests all routes on request, also those that were just open, and a closed one until it opens', async () => {
+  const closed = new Set<string>()
+  const { check, dialed } = checkWith(closed)
+  await check.poll()
+  expect(check.status).toEqual({})
+
+  closed.add('chat.example:443').add('localhost:25')
+  await check.testAll()
+  expect(check.status).toEqual({ unreachableReceivers: ['localhost:25', 'chat.example:443'] })
+  expect(check.missing).toEqual(['localhost:25'])
+
+  closed.clear()
+  dialed.length = 0
+  await check.poll()
+  expect([check.status, dialed]).toEqual([{ unreachableReceivers: [] }, ['localhost:25', 'chat.example:443']])
+})
+
+it.each([
+  { cause: 'a closed route', closed: ['chat.example:443'], endsAfterMs: 0 },
+  { cause: 'an error of the receiver', closed: [], endsAfterMs: 86_400_000 },
+])('a failed delivery because of $cause is reported until it is outdated', async ({ endsAfterMs, ...row }) => {
+  const closed = new Set(row.closed)
+  const failure = { name: 'hooks/webhook[0]', isDeliveredByOthers: true }
+  const { check, clock, dialed } = checkWith(closed, { failures: [{ ...failure, sinceMs: 0, atMs: 1_000 }] })
+  await clock.advance(5_000)
+  await check.poll()
+  const failingReceivers = [{ ...failure, failedSecondsAgo: 4 }]
+  expect(check.status).toEqual({ unreachableReceivers: row.closed, failingReceivers })
+
+  closed.clear()
+  dialed.length = 0
+  await check.poll()
+  expect(dialed).toEqual(row.closed)
+  await clock.advance(endsAfterMs)
+  expect(check.status).toEqual({ unreachableReceivers: [] })
 })
 
 it.each([

@@ -10,6 +10,13 @@ import { SetupWarnings } from '../../../src/replication/setup/setup-warnings.ts'
 import { settingsOf } from '../../../src/server/prometheus/settings.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 
+/** A check that finds `pager:443` closed as soon as it tests all routes. */
+function receiversWith(missing) {
+  const testAll = async () => void (receivers.status = { unreachableReceivers: [...missing, 'pager:443'] })
+  const receivers = { missing, status: {}, poll: async () => {}, testAll }
+  return receivers
+}
+
 function newHive() {
   const clock = simulatedClock(0)
   const nats = simulatedNats(clock, seededRng(1))
@@ -43,7 +50,7 @@ function newHive() {
       settings: settingsOf(parseServeFlags(['--config.file=/p.yml', ...flags], { program: 'p', version: 'v' })),
       isBucketDirectory,
       config: () => config,
-      receivers: { missing, poll: async () => {} },
+      receivers: receiversWith(missing),
       discovered: () => ({
         targets: urls.map((url) => targetItem('j', { url, labels: [], allLabels: labels, key: url })),
         alertmanagers,
@@ -111,6 +118,21 @@ it('names a receiver that another machine lacks', async () => {
   await clock.advance(20_000)
   expect(warnings.list).toEqual([expect.stringContaining('n1 cannot connect to the receiver at localhost:25')])
   expect(warnings.metrics()[1].samples).toMatchObject([{ labels: ['member', 'n1', 'address', 'localhost:25'] }])
+})
+
+it('makes all nodes test all receivers, and warns of the closed routes without a metric', async () => {
+  const { clock, start, nodes } = newHive()
+  const { warnings } = start({})
+  start({ host: 'other' })
+  // A node of an older release does not respond
+  nodes.push({ number: 2, name: 'old', state: 'member', address: 'http://old:9090' })
+  await Promise.all([warnings.testReceivers(), clock.advance(6_000)])
+  const tested = { unreachableReceivers: ['pager:443'] }
+  expect([0, 1, 2].map((node) => warnings.receiverStatusOf(node))).toEqual([tested, tested, {}])
+
+  await clock.advance(10_000)
+  expect(warnings.list).toContainEqual(expect.stringContaining('n1 cannot connect to the receiver at pager:443'))
+  expect(warnings.metrics()[1].samples).toEqual([])
 })
 
 it('names a receiver that has left with the drained machine', async () => {

@@ -21,6 +21,7 @@ import {
   type Failure,
   type Success,
 } from './delivery-record.ts'
+import { OwnFailures, type FailedAttempts } from './own-failures.ts'
 
 export type IntegrationDeliveries = Readonly<{
   owner: ConfigOwner
@@ -61,6 +62,7 @@ export class DeliveryLog implements GossipedState {
   readonly #byOwner = new Map<ConfigOwner, ReadonlyMap<string, Configured>>()
   /** Also has the integrations of replaced configurations, whose last requests may still be running. */
   readonly #byReceiver = new WeakMap<Receiver, Configured>()
+  readonly #ownFailures = new OwnFailures()
   #failedAttempts = 0
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
@@ -94,6 +96,18 @@ export class DeliveryLog implements GossipedState {
         }
       }),
     )
+  }
+
+  /** The integrations whose last attempt in this process has failed. `list` hides these once another node delivers. */
+  ownFailures(): (FailedAttempts & Readonly<{ name: string; isDeliveredByOthers: boolean }>)[] {
+    const configured = [...this.#byOwner.values()].flatMap((all) => [...all.values()])
+    return configured.flatMap(({ key, owner, receiver, integration }) => {
+      const failure = this.#ownFailures.get(key)
+      if (failure === undefined) return []
+      const name = `${owner ? `${owner}/` : ''}${receiver}/${integration}`
+      const isDeliveredByOthers = (this.#recordOf(key).success?.atMs ?? -Infinity) > failure.sinceMs
+      return [{ name, sinceMs: failure.sinceMs, atMs: failure.atMs, isDeliveredByOthers }]
+    })
   }
 
   /** Saved receivers are left out, because their names belong to tenants. */
@@ -132,6 +146,7 @@ export class DeliveryLog implements GossipedState {
   #noteSettings({ key, digest }: Configured): void {
     const before = this.#kept.get(key)?.digest
     if (before === digest) return
+    this.#ownFailures.end(key)
 
     const record = this.#recordOf(key)
     this.#kept.set(key, { record, digest })
@@ -158,11 +173,13 @@ export class DeliveryLog implements GossipedState {
       succeeded: ({ isTest } = { isTest: false }) => {
         const current = this.#current(receiver)
         if (current === null) return
+        this.#ownFailures.end(current.key)
         this.#publish(current.key, afterSuccess(current.record, { atMs: this.#clock.nowMs(), isTest }))
       },
       failed: (message, { hasGivenUp } = { hasGivenUp: false }) => {
         this.#failedAttempts++
         const current = this.#current(receiver)
+        if (current !== null) this.#ownFailures.noteFailure(current.key, this.#clock.nowMs())
         if (current === null || current.record.clearedOrder !== clearedOrder) return
         const { key, record, digest } = current
         const error = message.slice(0, errorLengthMax)
@@ -220,8 +237,10 @@ export class DeliveryLog implements GossipedState {
 
   merge(data: Uint8Array): void {
     splitDelimited(data, ({ message }) => {
-      for (const [key, record] of JSON.parse(new TextDecoder().decode(message)) as [string, DeliveryRecord][])
+      for (const [key, record] of JSON.parse(new TextDecoder().decode(message)) as [string, DeliveryRecord][]) {
+        this.#ownFailures.notePeerRecord(key, record)
         this.#store(key, merged(this.#recordOf(key), record))
+      }
     })
   }
 

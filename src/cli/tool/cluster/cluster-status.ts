@@ -4,9 +4,10 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import type { ApiClient } from '../api-client.ts'
 
 /** Throws NOT_FOUND for a single server. */
-export async function readClusterStatus(client: ApiClient): Promise<ClusterStatus> {
+export async function readClusterStatus(client: ApiClient, { testsReceivers = false } = {}): Promise<ClusterStatus> {
   try {
-    return (await client.request('GET', '/api/v1/cluster', [])).data as ClusterStatus
+    return (await client.request('GET', '/api/v1/cluster', testsReceivers ? [['test_receivers', 'true']] : []))
+      .data as ClusterStatus
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
     throw new PromhiveError(

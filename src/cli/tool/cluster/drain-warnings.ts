@@ -1,5 +1,5 @@
-// What `promhive cluster drain` says before it gives its order. It asks no question, because scripts drain nodes too.
-// It refuses only what would page for healthy targets, and what one more command prevents.
+// What `promhive cluster drain` says before it gives its order. It refuses only what would page for healthy targets,
+// and what one more command prevents. It asks only at a terminal, because scripts drain nodes too.
 import { isNamedAfter } from '../../../../cluster/placement/local-targets.ts'
 import type {
   ClusterNodeStatus,
@@ -31,6 +31,13 @@ export function needsAssignment(status: ClusterStatus, names: readonly string[])
   const endsWithNode = (target: LocalTargetStatus): boolean =>
     jobsOfEveryNode.includes(target.job) && isNamedAfter(target, { name: status.node })
   return assignable.length > 0 || !named.every(endsWithNode)
+}
+
+/** Whether the hive could no longer page as it does now, because the other nodes do not reach a receiver or the targets. */
+export function needsConfirmation(status: ClusterStatus, names: readonly string[]): boolean {
+  const nodes = drainedNodes(status, names)
+  const givesUpWorkingNode = nodes.some(({ alive, state }) => alive && state === 'member')
+  return givesUpWorkingNode && lossesWithout({ nodes, kind: 'drain' }, status).some(({ isObstacle }) => isObstacle)
 }
 
 /** Empty for an unknown name and for the last member, which the hive refuses with a message of its own. */

@@ -11,7 +11,9 @@ import type { ToolIo } from '../tool-io.ts'
 
 export type OkToStopDependencies = Readonly<{ client: ApiClient; io: ToolIo; clock: Clock }>
 
-const pollEveryMs = 1_000
+/** Each check connects to all receivers, so the pauses grow to a tenth of the time waited, within these limits. */
+const pauseMsMin = 1_000
+const pauseMsMax = 10_000
 const requestTimeoutMs = 30_000
 
 /** @param node '' for the node at --url. */
@@ -20,8 +22,11 @@ export async function okToStop(node: string, wait: string, deps: OkToStopDepende
   const { ms: waitMs, problem } = parseDuration(wait)
   if (problem !== null) throw new PromhiveError('BAD_REQUEST', `cannot use --wait=${wait}: ${problem}`)
 
-  const endMs = clock.monotonicMs() + waitMs
-  for (let printed = ''; ; await clock.sleep(pollEveryMs)) {
+  const startMs = clock.monotonicMs()
+  const endMs = startMs + waitMs
+  const pauseMs = (nowMs: number): number =>
+    Math.max(pauseMsMin, Math.min((nowMs - startMs) / 10, pauseMsMax, endMs - nowMs))
+  for (let printed = ''; ; await clock.sleep(pauseMs(clock.monotonicMs()))) {
     const check = await requestCheck(client, node).catch((thrown: unknown) => failedCheck(node, thrown))
     const isLast = check.ok || clock.monotonicMs() >= endMs
     if (isLast) for (const warning of check.warnings ?? []) io.printError(`Warning: ${warning}.`)

@@ -19,6 +19,8 @@ export interface ClusterBackend {
   whyNotReady(): string | null
   /** What a rollout should wait for after this node's start; null if nothing. */
   whyNotAvailable(): string | null
+  /** Makes the nodes test their routes to all receivers. The results appear in the status. */
+  testReceivers(): Promise<void>
   /** Tests whether the other nodes can do without a node; '' stands for this one. */
   okToStop(node: string): Promise<StopCheck>
   /** The progress of each replica of each shard. */
@@ -71,7 +73,10 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       right: 'read',
       serverOnly: true,
       needsReady: false,
-      handler: () => success(cluster.status()),
+      handler: async ({ form }) => {
+        if (form.first('test_receivers') === 'true') await cluster.testReceivers()
+        return success(cluster.status())
+      },
     },
     {
       methods: ['GET'],

@@ -53,6 +53,34 @@ test('an integration is failing after five minutes of failures, until a success'
   expect(log.failedAttempts).toBe(2)
 })
 
+test.each([
+  { peer: 'delivers', isReceiverDown: false },
+  { peer: 'fails too, and then delivers', isReceiverDown: true },
+])('a node remembers its own failure only if the receiver was up: the peer $peer', async ({ isReceiverDown }) => {
+  const a = node()
+  const b = node(a.clock)
+  const later = async (attempt) => {
+    await a.clock.advance(1_000)
+    attempt()
+    exchange(a, b)
+  }
+  await later(a.refuse)
+  const failure = { name: 'team/webhook[0]', sinceMs: 1e12 + 1_000, atMs: 1e12 + 1_000 }
+  expect([a.log.ownFailures(), b.log.ownFailures()]).toEqual([[{ ...failure, isDeliveredByOthers: false }], []])
+
+  if (isReceiverDown) await later(b.refuse)
+  await later(() => b.log.begin(b.receiver).succeeded())
+  expect(a.log.ownFailures()).toEqual(isReceiverDown ? [] : [{ ...failure, isDeliveredByOthers: true }])
+})
+
+test.each(['a test', 'a new token'])('%s ends the failure of a node', (repair) => {
+  const { log, receiver, reload, refuse } = node()
+  refuse()
+  if (repair === 'a test') log.begin(receiver).succeeded({ isTest: true })
+  else reload('new')
+  expect(log.ownFailures()).toEqual([])
+})
+
 test('an attempt that times out after another one has succeeded is no failure', () => {
   const { log, receiver, state } = node()
   const slow = log.begin(receiver)

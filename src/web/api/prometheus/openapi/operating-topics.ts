@@ -76,6 +76,7 @@ export const hive: ApiTopic = {
       right: 'read',
       summary: 'Show the state of the hive',
       description: '`settled` is true when all replicas are where they belong.',
+      parameters: [optional('test_receivers', 'With `true`, all nodes first try to connect to all receivers.')],
       response: data(typeNamed('ClusterStatus')),
     },
     {
