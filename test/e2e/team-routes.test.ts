@@ -94,6 +94,20 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     expect((await ask('admin', 'GET', configPath, undefined, { 'X-Scope-OrgID': 'shop' })).text).toContain('hidden')
   })
 
+  it('lets a tenant test its own receiver and see its deliveries, but not those of others', async () => {
+    const base = '/alertmanager/api/promhive'
+    const savedOf = async (token) =>
+      JSON.parse((await ask(token, 'GET', `${base}/deliveries`)).text).integrations.filter(({ owner }) => owner)
+    const [{ receiver }] = await savedOf('shop')
+    const test = async (token, path) => (await ask(token, 'POST', `${base}/${path}/test?receiver=${receiver}`)).status
+
+    expect([await test('reader', 'config'), await test('shop', 'receivers')]).toEqual([403, 403])
+    expect([await test('bank', 'config'), await test('shop', 'config')]).toEqual([404, 200])
+    expect(hooks.at('/hidden').at(-1).commonLabels.alertname).toBe('TestNotification')
+    expect(await savedOf('reader')).toMatchObject([{ owner: { team: 'shop' }, lastSuccess: { isTest: true } }])
+    expect(await savedOf('bank')).toEqual([])
+  })
+
   it('refuses changes that are ambiguous, outdated, invalid or too large', async () => {
     const status = async (token, body, headers) => (await ask(token, 'POST', configPath, body, headers)).status
     const next = hooks.document('/next')
