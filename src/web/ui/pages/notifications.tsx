@@ -37,7 +37,7 @@ const views = [
   ['now', 'Alert groups'],
   ['history', 'History'],
   ['receivers', 'Receivers'],
-  ['route', 'Test routing'],
+  ['route', 'Routing'],
 ] as const
 
 export default function NotificationsPage() {
