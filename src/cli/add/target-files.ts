@@ -34,6 +34,7 @@ import { defaultBlackboxAddress, serviceDirectory } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { serviceEnvironment } from '../init/service-environment.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
+import { externalNodeName } from './external-node.ts'
 
 type Kind = keyof typeof targetDirectories
 
@@ -169,7 +170,7 @@ export class TargetFiles {
   }
 
   remove(path: string): void {
-    if (this.nodeName === null) return rmSync(path, { force: true })
+    if (this.#sharingNode === null) return rmSync(path, { force: true })
 
     // In a hive, the other nodes would bring back a missing file. So it is renamed to a tombstone, whose modification
     // time tells them that the removal is newer than their copy.
@@ -179,8 +180,13 @@ export class TargetFiles {
     })
   }
 
-  /** The name of the node that shares these targets with its hive; null if they are not shared. */
+  /** The name of the node that reads this directory; null for a single server. */
   get nodeName(): string | null {
+    return this.#sharingNode ?? externalNodeName(this.#directory, this.#io)
+  }
+
+  /** The name of the node that shares these targets with its hive; null if they are not shared. */
+  get #sharingNode(): string | null {
     const marker = join(this.#directory, targetDirectories.machines, sharedMarker)
     const file = unlessAbsent(() => openSync(marker, constants.O_RDONLY | constants.O_NOFOLLOW))
     if (file === null) return null

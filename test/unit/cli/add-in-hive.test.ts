@@ -1,6 +1,7 @@
 // `promhive add` and `promhive remove` for loopback addresses, on two nodes that share their target files.
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { hostname } from 'node:os'
 import { expect, it, onTestFinished } from 'vitest'
 import { add, remove } from '../../../src/cli/add/add.ts'
 import { TargetFiles } from '../../../src/cli/add/target-files.ts'
@@ -24,6 +25,7 @@ async function setUp() {
   const io = { readFile: readFileSync, glob: globSync, print() {}, printError() {} }
   return {
     address,
+    setFlags: (flags) => writeFileSync(`${home.path}/promhive.flags`, flags.join('\n')),
     becomeNode: (name) => writeFileSync(`${home.path}/${targetDirectories.machines}/${sharedMarker}`, name),
     add: (text, flags) => add(text, { directory: home.path, ports: [], force: true, ...flags }, io),
     remove: (text) => remove(text, home.path, io),
@@ -47,8 +49,13 @@ it.each([
   expect(nodes()).toEqual(['first'])
 })
 
-it('a single server names no node', async () => {
-  const { address, add, nodes } = await setUp()
+it.each([
+  { flags: [], node: null },
+  { flags: ['--cluster.nats=nats://nats'], node: hostname() },
+  { flags: ['--cluster.nats=nats://nats', '--cluster.name=n1'], node: 'n1' },
+])('a server that shares no files and has the flags $flags names the node $node', async ({ flags, node }) => {
+  const { address, setFlags, add, nodes } = await setUp()
+  setFlags(flags)
   await add(address, { name: 'db' })
-  expect(nodes()).toEqual([null])
+  expect(nodes()).toEqual([node])
 })

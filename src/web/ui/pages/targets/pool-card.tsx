@@ -169,7 +169,7 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
       </span>
       <span class={styles.times}>
         <span title="Last scrape">{isUnderWay ? 'working …' : agoText(lastScrape)}</span>
-        <span>{health !== 'unknown' && `took ${durationText(lastScrapeDuration * 1000)}`}</span>
+        <span>{Date.parse(lastScrape) > 0 && `took ${durationText(lastScrapeDuration * 1000)}`}</span>
       </span>
       <span class={styles.menu}>
         <Menu label={`Actions for ${labels['instance'] ?? scrapeUrl}`} {...menu}>
