@@ -8,6 +8,7 @@ import type { Rng } from '../core/base/rng.ts'
 import { intervalMs } from './configuration.ts'
 import { nodeNames } from './faults.ts'
 import type { DiscoveredGroup, HiveWorld } from './hive-world.ts'
+import type { HivePlan } from './plan.ts'
 
 export const unedited = 'localhost:9100'
 export const edited = 'localhost:9187'
@@ -34,7 +35,12 @@ const pauseMsMax = 90_000
 /** The time that all nodes get to discover and scrape the last version. */
 const settleMs = 30_000
 
-export function editLoopbackJobs(world: HiveWorld, rng: Rng, endMs: number, report: (promise: string) => void): void {
+export function editLoopbackJobs(
+  world: HiveWorld,
+  rng: Rng,
+  { faults, endMs }: Pick<HivePlan, 'faults' | 'endMs'>,
+  report: (promise: string) => void,
+): void {
   const lastEditMs = endMs - settleMs
   const namedNode = nodeNames[rng.below(nodeNames.length)]!
   const labelledGroup = (version: number): DiscoveredGroup => ({
@@ -52,7 +58,17 @@ export function editLoopbackJobs(world: HiveWorld, rng: Rng, endMs: number, repo
 
   watchLabelled(world, namedNode, report)
   const cutOffMs = watchScrapers(world, report)
-  world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, cutOffMs, report))
+  const lossyMs = lossyTimes(world, faults)
+  world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, [...cutOffMs, ...lossyMs], report))
+}
+
+/** Returns a growing list of the times at which requests failed at random, and so might for only one of the jobs. */
+function lossyTimes(world: HiveWorld, faults: HivePlan['faults']): readonly number[] {
+  const times: number[] = []
+  for (const { atMs, forMs } of faults.filter(({ kind }) => kind === 'requests fail and are slow'))
+    for (let sinceMs = 0; sinceMs < forMs; sinceMs += intervalMs)
+      world.clock.after(atMs + sinceMs, () => void times.push(world.clock.nowMs()))
+  return times
 }
 
 function watchLabelled(world: HiveWorld, namedNode: string, report: (promise: string) => void): void {
@@ -93,19 +109,19 @@ function watchScrapers(world: HiveWorld, report: (promise: string) => void): rea
 /**
  * Both jobs mean the same machine, so the edited one may be recorded as down only while the other one is. While that
  * machine is cut off, the other nodes record both as down. Its own samples later replace these only where the labels
- * are equal, so such times are left out.
+ * are equal, so such times are among those left out.
  */
 async function checkOutages(
   world: HiveWorld,
   runMs: number,
-  cutOffMs: readonly number[],
+  excludedMs: readonly number[],
   report: (promise: string) => void,
 ): Promise<void> {
   // Without the lookback, in which a series continues after its writer has crashed
   const editedIsDown = `last_over_time(up{instance="${edited}"}[${intervalMs}ms]) == 0`
   const machineIsDown = `min_over_time(up{instance="${unedited}"}[${5 * intervalMs}ms] offset -${2 * intervalMs}ms) == 0`
-  const machineIsCutOff = cutOffMs.map((atMs) => `abs(vector(time() * 1000) - ${atMs}) <= ${3 * intervalMs}`)
-  const onlyEditedIsDown = [editedIsDown, machineIsDown, ...machineIsCutOff].join(' unless on () ')
+  const isExcluded = excludedMs.map((atMs) => `abs(vector(time() * 1000) - ${atMs}) <= ${3 * intervalMs}`)
+  const onlyEditedIsDown = [editedIsDown, machineIsDown, ...isExcluded].join(' unless on () ')
   const query = `count_over_time((${onlyEditedIsDown})[${runMs}ms:${intervalMs}ms])`
 
   const queries = world.nodes[0]?.roles.queries

@@ -29,7 +29,7 @@ export function watchUnevenTargets(world: HiveWorld, { targetsSeed, faults, endM
       remoteTargets.filter(() => rng.chance(0.5)),
     )
   for (const target of remoteTargets) world.network.serve(target, () => ({ status: 200 }))
-  editLoopbackJobs(world, rng, endMs, report)
+  editLoopbackJobs(world, rng, { faults, endMs }, report)
 
   const check = async (loopback: readonly string[]): Promise<void> => {
     for (const target of await unwatchedTargets(world, loopback))
