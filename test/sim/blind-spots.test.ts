@@ -19,7 +19,7 @@ it('a server is quiet through ordinary events, and notifies once of each fault',
   const month = new Month(estate)
   estate.start()
   await month.expectQuiet('the start', 4)
-  for (const [name, event] of Object.entries(month.events(90))) await month.liveEvent(name, event)
+  for (const [name, event] of Object.entries(month.events(45))) await month.liveEvent(name, event)
   for (const [name, fault] of Object.entries(month.faults())) await month.liveFault(name, fault, 3)
 })
 

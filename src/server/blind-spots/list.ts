@@ -14,7 +14,7 @@ import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
-import { quote, withLabel } from '../../core/model/labels.ts'
+import { labelValue, quote, withLabel } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import { Scope } from '../../core/model/scope.ts'
 import type { BlindSpotList, BlindSpotsBackend } from '../../web/api/prometheus/rules/blind-spot-routes.ts'
@@ -67,7 +67,7 @@ export class BlindSpots implements BlindSpotsBackend {
   }
 
   #visible(scope: Scope | null): ReportedRecord[] {
-    return this.store.records.listed().filter(({ labels }) => scope?.includes(labels) ?? true)
+    return this.store.records.listed().filter((record) => scope === null || isWithin(scope, record))
   }
 
   #isExempt({ kind, labels }: Subject): boolean {
@@ -87,4 +87,13 @@ export class BlindSpots implements BlindSpotsBackend {
     if (!this.#alerts.has(groups)) this.#alerts.set(groups, existingAlerts(groups))
     return this.#alerts.get(groups)!
   }
+}
+
+/**
+ * A sender has the labels of its series. Other entries belong to the operator unless they have all labels of the scope,
+ * because a scope such as {env!="secret"} would otherwise include them.
+ */
+function isWithin(scope: Scope, { kind, labels }: Subject): boolean {
+  const hasAllLabels = scope.matchers.every(({ name }) => labelValue(labels, name) !== '')
+  return scope.includes(labels) && (hasAllLabels || (kind === 'silent-sender' && labelValue(labels, 'instance') !== ''))
 }

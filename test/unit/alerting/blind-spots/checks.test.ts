@@ -1,0 +1,166 @@
+// The checks for blind spots that need no samples, and how their entries are shown. test/sim/blind-spots.test.ts has
+// the others.
+import { describe, expect, it } from 'vitest'
+import { EmptyJobs } from '../../../../src/alerting/blind-spots/empty-jobs.ts'
+import { listFaults, unscrapedTarget } from '../../../../src/alerting/blind-spots/faults.ts'
+import { blindSpotMetrics, existingAlerts } from '../../../../src/alerting/blind-spots/listing.ts'
+import { BlindSpotRecords } from '../../../../src/alerting/blind-spots/records.ts'
+import { senderSeries } from '../../../../src/alerting/blind-spots/sender-series.ts'
+import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
+import { labelsToObject } from '../../../../src/core/model/labels.ts'
+import { Scope } from '../../../../src/core/model/scope.ts'
+import { BlindSpots } from '../../../../src/server/blind-spots/list.ts'
+import { scrapeJobsOf } from '../../../../src/server/blind-spots/scrape-jobs.ts'
+import { configurationOf } from '../../../../src/simulation/configuration.ts'
+
+/** Nodes that get each other's records at once. Each round takes one lookback. */
+function hiveOf(count: number) {
+  let nowMs = 0
+  const nodes = Array.from({ length: count }, (_, node) => {
+    const publish = (record) => nodes.forEach(({ records }) => records.merge(record))
+    const records = new BlindSpotRecords({ nowMs: () => nowMs, node, publish, isExempt: () => false })
+    const round = () => ({
+      nowMs,
+      lookbackMs: 1,
+      expectAfterMs: 2,
+      isSteady: true,
+      mayForget: (one) => one.node === node,
+    })
+    return { records, round, jobs: new EmptyJobs(records) }
+  })
+  return {
+    nodes,
+    /** Returns the labels of all entries that were listed at any time. */
+    pass(rounds: number, check: (node: (typeof nodes)[number], index: number) => void) {
+      const listed = new Map()
+      for (const endMs = nowMs + rounds; nowMs < endMs; nowMs++)
+        for (const [index, node] of nodes.entries()) {
+          check(node, index)
+          for (const { id, labels } of node.records.listed()) listed.set(id, labelsToObject(labels))
+        }
+      return [...listed.values()]
+    },
+  }
+}
+const configOf = (main: object) => configurationOf({ '/prometheus.yml': JSON.stringify(main) }, []).loaded.config
+
+describe('a file of promhive add', () => {
+  const { scrapeJobs } = configOf({
+    scrape_configs: [{ job_name: 'machines', file_sd_configs: [{ files: ['targets/machines/*.yml'] }] }],
+  })
+  const pathOf = (name: string) => `/targets/machines/${name}.yml`
+  /** @param files the job of each file; null for an empty file. */
+  const check = (files: Record<string, string | null>) => {
+    const groups = Object.entries(files).flatMap(([name, job]) =>
+      job === null ? [] : [{ labels: ['__meta_filepath', pathOf(name), 'job', job] }],
+    )
+    const disk = { exists: (path) => Object.keys(files).some((name) => pathOf(name) === path) }
+    return ({ jobs, round }) => jobs.check(scrapeJobsOf(scrapeJobs, { targetGroups: () => groups }, disk), round())
+  }
+
+  it.each([
+    { name: 'is emptied', after: { a: null, b: 'node', c: 'node' }, listed: [{ file: pathOf('a'), job: 'db' }] },
+    { name: 'is emptied, while its job has another', after: { a: 'db', b: null, c: 'node' }, listed: [] },
+    { name: 'is removed, like all others', after: {}, listed: [] },
+    { name: 'gets another job', after: { a: 'mysql', b: 'node', c: 'node' }, listed: [] },
+  ])('$name', ({ after, listed }) => {
+    const hive = hiveOf(1)
+    hive.pass(3, check({ a: 'db', b: 'node', c: 'node' }))
+    expect(hive.pass(3, check(after))).toEqual(listed)
+  })
+})
+
+describe('a job', () => {
+  const found = { withTargets: [['job', 'j']], isConfigured: () => true }
+  const empty = { ...found, withTargets: [] }
+  const seeing =
+    (...views) =>
+    ({ jobs, round }, index) =>
+      jobs.check(views[index], round())
+
+  it('is empty only if it was expected, and no node of a hive has a target', () => {
+    const hive = hiveOf(2)
+    hive.pass(1, seeing(found, found))
+    expect(hive.pass(3, seeing(empty, empty))).toEqual([])
+    hive.pass(3, seeing(found, found))
+    expect(hive.pass(5, seeing(empty, found))).toEqual([])
+    expect(hive.pass(3, seeing(empty, empty))).toEqual([{ job: 'j' }])
+  })
+
+  it('is watched although another node does not have it', () => {
+    const hive = hiveOf(2)
+    const unknown = { ...empty, isConfigured: () => false }
+    hive.pass(3, seeing(unknown, found))
+    expect(hive.pass(3, seeing(unknown, empty))).toEqual([{ job: 'j' }])
+  })
+
+  it('is not missed once its static targets are removed', () => {
+    const { scrapeJobs } = configOf({ scrape_configs: [{ job_name: 'j', static_configs: [{ targets: [] }] }] })
+    expect(scrapeJobsOf(scrapeJobs, { hasTargets: () => false }, {}).isConfigured(['job', 'j'])).toBe(false)
+  })
+})
+
+describe('an unscraped target', () => {
+  const fault = unscrapedTarget({
+    job: 'j',
+    instance: 'localhost:1',
+    reason: 'why',
+    advice: 'Act',
+    isRecordedDown: true,
+  })
+  const knownTo =
+    (knowing: number | null) =>
+    ({ records, round }, index) =>
+      listFaults(records, 'unscraped-target', index === knowing ? [fault] : [], round())
+
+  it('is listed on all nodes, and stays dismissed until it has been repaired', () => {
+    const hive = hiveOf(2)
+    const { records } = hive.nodes[0]
+    hive.pass(2, knownTo(1))
+    records.dismiss(records.listed()[0])
+    expect(hive.pass(2, knownTo(1))).toEqual([])
+    hive.pass(1, knownTo(null))
+    expect(hive.pass(1, knownTo(1))).toEqual([{ instance: 'localhost:1', job: 'j' }])
+  })
+
+  it.each([
+    { expr: 'up{job!="sites"} == 0', coveredBy: 'Down' },
+    { expr: 'up{job="other"} == 0', coveredBy: undefined },
+    { expr: 'up == 0', owner: ['team', 'a'], coveredBy: undefined },
+  ])('with up 0 is covered by $expr: $coveredBy', ({ expr, owner, coveredBy }) => {
+    const hive = hiveOf(1)
+    hive.pass(1, knownTo(0))
+    const alerts = existingAlerts([{ owner, rules: [{ kind: 'alert', name: 'Down', expr }] }])
+    const [{ samples }] = blindSpotMetrics(hive.nodes[0].records.listed(), alerts)
+    expect(labelsToObject(samples[0].labels).covered_by).toBe(coveredBy)
+  })
+
+  it('is hidden from a scope that only excludes some labels', () => {
+    const { settings, loaded } = configurationOf({ '/prometheus.yml': '' }, [])
+    const ports = { disk: { exists: () => false }, hive: null, metrics: { collect() {} } }
+    const blindSpots = new BlindSpots({ settings, ports, loaded: () => loaded })
+    const hive = hiveOf(1)
+    hive.pass(1, knownTo(0))
+    blindSpots.store.records.merge(hive.nodes[0].records.listed()[0])
+    expect(blindSpots.list(null).data).toHaveLength(1)
+    expect(blindSpots.list(new Scope([{ name: 'env', kind: '!=', value: 'secret' }])).data).toEqual([])
+  })
+})
+
+it.each([
+  { labels: ['__name__', 'up', 'job', 'j'], isOfSender: true },
+  { labels: ['Region', 'eu', '__name__', 'target_info'], isOfSender: true },
+  { labels: ['__name__', 'uptime'], isOfSender: false },
+  { labels: ['__name__', 'load', 'state', 'up'], isOfSender: false },
+])('the series $labels shows a sender: $isOfSender', ({ labels, isOfSender }) => {
+  expect(senderSeries(labelBytes(labels))).toEqual(isOfSender ? labels : null)
+})
+
+it.each([
+  { exempt: [{ job: 'a' }], problem: 'put the selector in quotes' },
+  { exempt: ['{job=a}'], problem: 'not a valid selector' },
+  { exempt: ['up{job="a"}'], problem: 'without a metric name' },
+  { exempt: ['{}'], problem: 'select labels of the entries' },
+])('the exemption $exempt is refused', ({ exempt, problem }) => {
+  expect(() => configOf({ blind_spots: { exempt } })).toThrow(problem)
+})
