@@ -183,6 +183,8 @@ export interface Membership {
   incarnate(newest: number, hasEnded: boolean): number
   /** The result of `incarnate`; 0 until that is called. */
   readonly epoch: number
+  /** The epoch of the last process on this data directory, or the one that has superseded it. */
+  readonly previousEpoch: number
   /**
    * Reports that an incarnation of this node with the given epoch exists. A higher epoch than its own fences this
    * process.

@@ -222,6 +222,10 @@ export class NodeMembership implements Membership {
     return this.#incarnation.current?.epoch ?? 0
   }
 
+  get previousEpoch(): number {
+    return this.#incarnation.previousEpoch
+  }
+
   #epochInTable(node: NodeId): number {
     return nodeOf(this.table, node)?.incarnation?.epoch ?? 0
   }

@@ -16,6 +16,8 @@ export class OwnIncarnation {
   readonly #deps: MembershipDependencies
   #current: Incarnation | null = null
   #mayHavePredecessor = false
+  /** The epoch that the data directory had before `begin`; 0 in a new one. */
+  previousEpoch = 0
 
   /** @param startMs when this process began to send heartbeats, by the monotonic clock. */
   constructor(directory: string, startMs: number, deps: MembershipDependencies) {
@@ -36,6 +38,7 @@ export class OwnIncarnation {
   begin({ epochInTable, epochInReplicas, hasEndedCleanly }: EarlierRuns): void {
     const { disk, clock, random } = this.#deps
     const epochOnDisk = readEpoch(disk, this.#directory)
+    this.previousEpoch = epochOnDisk
     const hasRunOnOtherDisk = epochInTable > epochOnDisk
     const mayBeCopyOfRunningNode = epochOnDisk > 0 && !hasEndedCleanly
     if (hasRunOnOtherDisk || mayBeCopyOfRunningNode) this.#mayHavePredecessor = true

@@ -37,7 +37,7 @@ async function drainedWithSpool(shards: number) {
   return hive
 }
 
-/** Running nodes would take long to simulate for six hours. So they are down, and the test writes the planner's record. */
+/** Six hours of running nodes would take long. So they are down, and the test writes the planner's record. */
 async function passSixHours(hive: StoredHive) {
   const { world } = hive
   for (const name of 'ab') await world.run(world.stopNode(name))
@@ -71,12 +71,22 @@ async function importKept(hive: StoredHive) {
   expect([await hive.read('a'), hive.world.node('c').member.warnings()]).toMatchObject([complete, []])
 }
 
+/** Each start resends the last file of the spool, whose records the replicas then refuse as superseded. */
+async function expectNothingKeptAtRestart(hive: StoredHive) {
+  const { world } = hive
+  await hive.write(1, world.node('c'))
+  await world.run(world.restartNode('c', () => {}))
+  await hive.wait(15)
+  expect(world.node('c').member.warnings()).toEqual([])
+}
+
 it.each([1, 4])('after six hours, it keeps them as blocks that a hive of %i shards imports', async (shards) => {
   const hive = await drainedWithSpool(shards)
   hive.world.crash('c')
   await passSixHours(hive)
   await restart(hive)
   await importKept(hive)
+  await expectNothingKeptAtRestart(hive)
 })
 
 it('they stay in the spool, also over a restart, until the blocks can be written', async () => {
@@ -95,11 +105,26 @@ it('they stay in the spool, also over a restart, until the blocks can be written
   await importKept(hive)
 })
 
+it('it keeps them too if it has started again before its cable returns', async () => {
+  const hive = await drainedWithSpool(1)
+  hive.world.crash('c')
+  await passSixHours(hive)
+  for (let start = 0; start < 2; start++) {
+    hive.world.crash('c')
+    hive.world.startNode('c')
+    await hive.wait(40)
+  }
+  setCutOff(hive, false)
+  await hive.wait(30)
+  await importKept(hive)
+})
+
 it('within six hours, it passes them on', async () => {
   const hive = await drainedWithSpool(1)
   hive.world.crash('c')
   await restart(hive)
   expect([await hive.read('a'), hive.world.node('c').member.warnings()]).toMatchObject([complete, []])
+  await expectNothingKeptAtRestart(hive)
 })
 
 it('a process that has survived six hours passes them on, and says why it ends', async () => {
@@ -115,4 +140,5 @@ it('a process that has survived six hours passes them on, and says why it ends',
   expect(membership.fence.why).toMatch(/^this node was drained/)
   expect(world.log.join()).not.toContain('copy of its data directory')
   expect(await hive.read('a')).toMatchObject(complete)
+  await expectNothingKeptAtRestart(hive)
 })

@@ -2,7 +2,8 @@
 // of the real requests, and sends these servers nothing.
 //
 // Only the routes that depend on the machine are tested regularly. All routes are tested when an operator asks whether
-// another node can be stopped, and when a delivery of this node begins to fail. A closed route is tested until it opens.
+// another node can be stopped, and when a delivery of this node begins to fail. A closed route is tested until it
+// opens.
 import type { ReceiverStatus } from '../../../protocols/http/cluster-responses.ts'
 import { printAddress, type Address } from '../../core/model/net/address.ts'
 import { distinctRoutes, type ServerRoute } from '../../core/model/net/server-route.ts'
@@ -112,9 +113,11 @@ export class ReceiverCheck {
   }
 
   async #openAmong(routes: readonly ServerRoute[]): Promise<ServerRoute[]> {
-    const areOpen: boolean[] = []
-    for (let start = 0; start < routes.length; start += connectionsMax)
-      areOpen.push(...(await Promise.all(routes.slice(start, start + connectionsMax).map((one) => this.#test(one)))))
+    let areOpen: boolean[] = []
+    for (let start = 0; start < routes.length; start += connectionsMax) {
+      const tests = routes.slice(start, start + connectionsMax).map((route) => this.#test(route))
+      areOpen = areOpen.concat(await Promise.all(tests))
+    }
     return routes.filter((_, i) => areOpen[i])
   }
 

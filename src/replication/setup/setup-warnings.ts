@@ -204,7 +204,7 @@ export class SetupWarnings {
       list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
     for (const { name, address } of this.#missingReceivers)
       list.push(`The node ${name} cannot connect to the receiver at ${address}. ${receiverAdvice(address)}`)
-    list.push(...this.#unreachableWarnings())
+    for (const warning of this.#unreachableWarnings()) list.push(warning)
 
     for (const warning of list) if (!this.#warnings.includes(warning)) logger.warn({}, warning)
     this.#warnings = list
@@ -219,7 +219,7 @@ export class SetupWarnings {
     })
   }
 
-  /** For the receivers that do not depend on the machine. They have no metric, because they are not tested regularly. */
+  /** For the receivers that do not depend on the machine. They are not tested regularly, so have no metric. */
   #unreachableWarnings(): string[] {
     return currentNodes(this.#deps.membership.table).flatMap(({ number, name }) =>
       (this.receiverStatusOf(number).unreachableReceivers ?? [])

@@ -4,23 +4,30 @@
 // starts after all, replicas refuse the records that this run has left in the spool. Their samples were acknowledged,
 // so they are written as foreign blocks before the spool removes them. The operator decides whether to import these,
 // because the deletions since then have not reached them.
+//
+// Most refusals lose nothing. The spool removes only whole files, so each start resends records that were applied long
+// ago, and a later run of this node has superseded those. Only an epoch that no run of this node had indicates a loss.
+import type { Membership } from '../../../actors/membership/membership.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
-import { appendedMsOf } from '../../../protocols/bus/write-batch.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { operations, type HintedRecord } from '../../storage/shards/shared/operations.ts'
 import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
 import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { makeBlockForeign } from '../../storage/tsdb/block/foreign.ts'
-import { releaseEpochAgeMs } from '../writing/departed-writers.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { appenderSequenceOf } from '../writing/log-sequences.ts'
 
 export type RefusedRecordsDependencies = Readonly<{
+  membership: Pick<Membership, 'table' | 'number' | 'epoch' | 'previousEpoch' | 'wasDrained' | 'fence' | 'refresh'>
+  /** Resolves when a superseded process has resent its own records (fenced-exit.ts). */
+  fenced: Promise<unknown>
   hiveLog: Pick<HiveLog, 'spool' | 'writer'>
   appender: Readonly<{ publisher: number }>
   workers: Pick<StorageWorkers, 'request'>
@@ -32,14 +39,12 @@ export type RefusedRecordsDependencies = Readonly<{
 
 /** The records of one block, whose samples are in memory together. */
 const batchBytesMax = 16 << 20
-/** Below the age of a release's epoch, because clocks may differ. */
-const ageMsMin = releaseEpochAgeMs / 2
 const retryEveryMs = 20 * retryMs
 
 export class RefusedRecords {
   readonly #deps: RefusedRecordsDependencies
-  /** The shards in which a record was refused. All earlier runs are handled at the first refusal. */
-  readonly #shards = new Set<ShardId>()
+  /** By shard: the last superseding epoch. All earlier runs are handled at the first refusal. */
+  readonly #epochs = new Map<ShardId, number>()
   #writing = Promise.resolve()
   #isStopped = false
 
@@ -50,12 +55,15 @@ export class RefusedRecords {
 
   /** To be called before the spool gets the ack of a record that a newer epoch of this node has superseded. */
   noteRefusal(shard: ShardId, epoch: number): void {
-    if (this.#shards.has(shard)) return
-    this.#shards.add(shard)
+    const { membership, hiveLog, disk } = this.#deps
+    if (this.#epochs.get(shard) === epoch) return
+    this.#epochs.set(shard, epoch)
 
-    const { spool } = this.#deps.hiveLog
-    const { first } = spool.unappliedRange(shard)
-    const release = spool.holdRecords(shard)
+    const isOfOwnRun = epoch === membership.previousEpoch || epoch === membership.epoch
+    if (isOfOwnRun && !disk.exists(this.#markerOf(shard))) return
+
+    const { first } = hiveLog.spool.unappliedRange(shard)
+    const release = hiveLog.spool.holdRecords(shard)
     this.#writing = this.#writing.then(async () => {
       if (await this.#keepUntilDone(shard, first, epoch)) release()
     })
@@ -80,6 +88,11 @@ export class RefusedRecords {
     return `${this.#deps.dataDirectory}/promhive/recovered/spool`
   }
 
+  /** This file exists while samples of a shard have yet to be kept. After a restart, the epochs no longer show that. */
+  #markerOf(shard: ShardId): string {
+    return `${this.#deps.dataDirectory}/promhive/refused-${shard}`
+  }
+
   #logKept(): void {
     for (const warning of this.warnings()) this.#deps.logger.warn({}, warning)
   }
@@ -102,20 +115,31 @@ export class RefusedRecords {
   }
 
   async #keep(shard: ShardId, from: Offset, epoch: number): Promise<void> {
+    const { membership, fenced, disk } = this.#deps
+    const marker = this.#markerOf(shard)
+    if (!disk.exists(marker)) {
+      if (!(await this.#mayBeEpochOfRelease(epoch))) return
+      replaceFile(disk, marker, new Uint8Array(0))
+    }
+
     let blocks = 0
     for await (const batch of this.#batches(shard, from)) {
-      if (this.#isStopped || (blocks === 0 && this.#isRepeatAfterCrash(batch[0]!, epoch))) return
+      if (this.#isStopped) return
       blocks += await this.#writeBlock(shard, batch)
     }
     if (blocks > 0) this.#logKept()
+
+    // The records of this run are safe only when they have been resent
+    if (membership.fence === null) disk.remove(marker)
+    else fenced.then(() => disk.remove(marker)).catch(() => {})
   }
 
-  /**
-   * Replicas also refuse records that they have already: those that a run has resent, and not removed before it crashed
-   * too. Then the superseding epoch and the records are recent. After a release, at least one of them is hours old.
-   */
-  #isRepeatAfterCrash({ bytes }: HintedRecord, epoch: number): boolean {
-    return Math.min(epoch * 1000, appendedMsOf(bytes)) > this.#deps.clock.nowMs() - ageMsMin
+  /** An epoch before the last run's is normally that of an earlier run, unless this node has restarted while away. */
+  async #mayBeEpochOfRelease(epoch: number): Promise<boolean> {
+    const { membership } = this.#deps
+    if (epoch > membership.previousEpoch || membership.wasDrained) return true
+    await membership.refresh()
+    return hasLeft(nodeOf(membership.table, membership.number))
   }
 
   /** The spooled records of earlier runs. Those in a batch follow each other without a gap. */

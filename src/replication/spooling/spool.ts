@@ -56,8 +56,8 @@ type ShardPosition = {
   applied: Offset
   /** Spool offset of the last record that was removed. */
   trimmed: Offset
-  /** While this is set, no record is removed (see `holdRecords`). */
-  isHeld: boolean
+  /** While there are holds, no record is removed (see `holdRecords`). */
+  holds: number
   /**
    * Number of records that `append` is still writing to disk and that NATS has not accepted. Newer records must not
    * overtake them (see `isSpooling`).
@@ -132,7 +132,7 @@ export class Spool {
         sent: before,
         applied: before,
         trimmed: before,
-        isHeld: false,
+        holds: 0,
         writesInProgress: 0,
         awaitingAck: [],
         ackedSharedOffset: 0,
@@ -268,16 +268,11 @@ export class Spool {
   /** Keeps a shard's records on disk, also beyond `close`, until the returned function is called. */
   holdRecords(shard: ShardId): () => void {
     const position = this.#positionOf(shard)
-    position.isHeld = true
+    position.holds++
     return () => {
-      position.isHeld = false
+      position.holds--
       this.#trimLater(shard)
     }
-  }
-
-  /** Lets `close` remove the records that NATS has accepted. For a superseded process, which gets no acks. */
-  assumeSentAreApplied(): void {
-    for (const position of this.#positions) position.applied = position.sent
   }
 
   /** The spool offsets of the first and the last record that no replica has applied. */
@@ -318,7 +313,7 @@ export class Spool {
   async #trim(shard: ShardId, offset: Offset): Promise<void> {
     const { log, logger } = this.#deps
     const position = this.#positionOf(shard)
-    if (offset <= position.trimmed || position.isHeld) return
+    if (offset <= position.trimmed || position.holds > 0) return
     position.trimmed = offset
     await log
       .trim(shard, offset + 1)

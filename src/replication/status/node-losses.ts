@@ -7,6 +7,7 @@ import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import { assignCommand, describeTargets } from './local-target-texts.ts'
+import type { Loss } from './loss.ts'
 import { receiverLosses } from './receiver-losses.ts'
 
 type Nodes = readonly ClusterNodeStatus[]
@@ -30,17 +31,6 @@ export type Departure = Readonly<{
   nodes: Nodes
   /** After a `stop`, planned or not, the nodes return. In a `drain`, they hand over their replicas, and leave. */
   kind: 'stop' | 'drain'
-}>
-
-export type Loss = Readonly<{
-  /** Completes "Without these nodes, …". */
-  consequence: string
-  /** How `ok-to-stop` words it. */
-  reason: string
-  /** What prevents the loss, as a sentence without its full stop. */
-  advice: string
-  /** Whether the nodes must keep running because of it. Other losses are only named. */
-  isObstacle: boolean
 }>
 
 /** The worst loss comes first. */

@@ -3,7 +3,7 @@
 // Such a loss is an obstacle only if a departing node is known to do better. A receiver that fails for all nodes must
 // not prevent every reboot and upgrade.
 import type { ClusterNodeStatus } from '../../../protocols/http/cluster-responses.ts'
-import type { Loss } from './node-losses.ts'
+import type { Loss } from './loss.ts'
 
 type Nodes = readonly ClusterNodeStatus[]
 

@@ -100,9 +100,6 @@ async function resendRecords({
     await appender.drain()
   }
 
-  // Otherwise the next run would send them under their old publisher, and keep them as refused (refused-records.ts)
-  hiveLog.spool.assumeSentAreApplied()
-
   // Nobody will write under the alias again. An empty record with its next epoch makes the replicas release its open
   // series.
   await supersede(alias + 1, { membership, log, clock })

@@ -160,7 +160,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   const hints = new HintSender(deps)
 
   // Keeps the spooled samples of an earlier run that the hive has given up
-  const refused = new RefusedRecords(deps)
+  const fenced = fencedExit({ ...deps, origin: () => originOf(deps, workers) })
+  const refused = new RefusedRecords({ ...deps, fenced })
   deps.acks.onSuperseded((shard, epoch) => refused.noteRefusal(shard, epoch))
 
   // Rebuilds the replicas that could not follow their logs
@@ -216,7 +217,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     availability,
     repair,
     splitter,
-    fenced: fencedExit({ ...deps, origin: () => originOf(deps, workers) }),
+    fenced,
     onLogReplaced(shard, first) {
       repeatLostDeletions({ ...deps, holders }, shard, first, () => !isStopped).catch((thrown: unknown) =>
         logger.warn(

@@ -50,7 +50,6 @@ function running(fence = null) {
     },
   }
   const hiveLog = {
-    spool: { assumeSentAreApplied() {} },
     resendAs: (other) => clock.sleep(40).then(() => (world.publisher = other)),
     isFlushed: async () => isPast(world.natsBackMs) && world.saved.push(...world.unacked.splice(0)) >= 0,
     writer: (shard) => ({ unapplied: async () => (shard === 1 ? [...world.unacked] : []) }),

@@ -17,7 +17,7 @@ export class OwnFailures {
     this.#failures.set(key, { sinceMs: atMs, hasPeerFailed: false, ...this.#failures.get(key), atMs })
   }
 
-  /** If other nodes have failed too, the receiver itself was down, and the first success of any node ends the failure. */
+  /** If other nodes have failed too, the receiver itself was down, and any node's success ends the failure. */
   notePeerRecord(key: string, { failure, success }: DeliveryRecord): void {
     const own = this.#failures.get(key)
     if (own === undefined) return

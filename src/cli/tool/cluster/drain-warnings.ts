@@ -33,7 +33,7 @@ export function needsAssignment(status: ClusterStatus, names: readonly string[])
   return assignable.length > 0 || !named.every(endsWithNode)
 }
 
-/** Whether the hive could no longer page as it does now, because the other nodes do not reach a receiver or the targets. */
+/** Whether the hive could no longer page as it does now, because no other node reaches a receiver or the targets. */
 export function needsConfirmation(status: ClusterStatus, names: readonly string[]): boolean {
   const nodes = drainedNodes(status, names)
   const givesUpWorkingNode = nodes.some(({ alive, state }) => alive && state === 'member')
