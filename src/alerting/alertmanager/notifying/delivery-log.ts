@@ -63,15 +63,9 @@ export class DeliveryLog implements GossipedState {
   /** Also has the integrations of replaced configurations, whose last requests may still be running. */
   readonly #byReceiver = new WeakMap<Receiver, Configured>()
   readonly #ownFailures = new OwnFailures()
-  #failedAttempts = 0
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock
-  }
-
-  /** The number of failed attempts of this process. */
-  get failedAttempts(): number {
-    return this.#failedAttempts
   }
 
   /** The integrations that routes use, in the order of their configurations. */
@@ -177,7 +171,6 @@ export class DeliveryLog implements GossipedState {
         this.#publish(current.key, afterSuccess(current.record, { atMs: this.#clock.nowMs(), isTest }))
       },
       failed: (message, { hasGivenUp } = { hasGivenUp: false }) => {
-        this.#failedAttempts++
         const current = this.#current(receiver)
         if (current !== null) this.#ownFailures.noteFailure(current.key, this.#clock.nowMs())
         if (current === null || current.record.clearedOrder !== clearedOrder) return

@@ -4,9 +4,9 @@
 //   turn of the loop:  note('request', '/api/v1/query') ── 2 ms ── note('scrape', 'http://a:9100') ── 300 ms ── end of the turn
 //                                                                    └▶ counted under 'scrape', and logged with the target
 //
-// Code that begins work names it (src/core/base/thread/work.ts). The first name in a turn of the event loop schedules a call
-// at the end of the turn, before the loop waits again, so that an idle process does not wake up for this. Each name
-// costs one look at the clock.
+// Code that begins work names it (src/core/base/thread/work.ts). The first name in a turn of the event loop
+// schedules a call at the end of the turn, before the loop waits again, so that an idle process does not wake up for
+// this. Each name costs one look at the clock.
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { onWork } from '../../base/thread/work.ts'

@@ -50,7 +50,6 @@ test('an integration is failing after five minutes of failures, until a success'
   ])
   log.begin(receiver).succeeded()
   expect(state()).toMatchObject({ isFailing: false, failure: null, lastSuccess: { atMs: 1e12 + 300_000 } })
-  expect(log.failedAttempts).toBe(2)
 })
 
 test.each([
