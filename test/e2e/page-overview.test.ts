@@ -204,6 +204,48 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await eventually(headline).toBe('1 alert firing, 1 target down')
   })
 
+  it('is not green with a blind spot or without their list, offers the rule, and dismisses an entry', async () => {
+    const heartbeat = { alert: 'Watchdog', expr: 'vector(1)', labels: { severity: 'none' } }
+    const otherHome = new ServerHome({
+      config: JSON.stringify({ global: { evaluation_interval: '1s' }, rule_files: ['rules.yml'] }),
+      files: {
+        'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules: [heartbeat] }] }),
+        'am.yml': JSON.stringify({
+          route: { receiver: 'team', group_wait: '0s', group_interval: '1h' },
+          receivers: [{ name: 'team', webhook_configs: [{ url: `${server.url}/no-such-hook` }] }],
+        }),
+      },
+      flags: ['--storage.workers=1'],
+    })
+    const other = await otherHome.start(
+      `--alertmanager.config.file=${otherHome.path}/am.yml`,
+      '--alertmanager.web.listen-address=127.0.0.1:0',
+      '--query.lookback-delta=10s',
+    )
+    onTestFinished(() => other.stop('SIGKILL').then(() => otherHome.remove()))
+    const listed = async () => (await (await fetch(`${other.url}/api/promhive/blind-spots`)).json()).data
+    await until('the entry', async () => (await listed()).length === 1, 120_000)
+
+    await page.goto(`${other.url}/overview`)
+    await eventually(headline).toBe('1 blind spot')
+    const list = region('Blind spots')
+    expect(await list.innerText()).toMatch(/Failing receiver[^]*Notifications to .*team/)
+    await list.getByText('No alert reports blind spots').click()
+    await list.getByText('promhive_blind_spot').first().waitFor()
+    await expectAccessible(page)
+    await screenshot(page, 'overview-blind-spot')
+
+    await list.getByRole('button', { name: 'Dismiss' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Dismiss' }).click()
+    await eventually(headline).toBe('No targets, and no alerts firing')
+    expect(await listed()).toEqual([])
+
+    await page.route(/api\/promhive\/blind-spots/, (route) => route.fulfill({ status: 500, body: '' }))
+    await page.reload()
+    await eventually(headline).toMatch('The state is unknown')
+    await page.unrouteAll()
+  }, 240_000)
+
   it('does not count sites and targets without a result as up', async () => {
     const scrape = {
       job_name: 'rare',

@@ -11,6 +11,7 @@ import { useApiState } from '../server/load.ts'
 import { useFirstRange } from '../time/first-range.ts'
 import { resolveRange, useTimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
+import { BlindSpots, useBlindSpots } from './overview/blind-spots.tsx'
 import { Dashboards } from './overview/dashboards.tsx'
 import { DownTargets } from './overview/down-targets.tsx'
 import { Firing, useAlerts } from './overview/firing.tsx'
@@ -30,6 +31,7 @@ export default function OverviewPage() {
 
   const alerts = useAlerts()
   const targets = useApiState<TargetsOverview>('api/v1/targets/overview', { health: 'down' }, 10_000)
+  const blindSpots = useBlindSpots()
   const sites = useSites()
   const machines = useMachines(alerts.firing)
 
@@ -49,7 +51,7 @@ export default function OverviewPage() {
       </PageHeader>
       <div>
         <LoadBoundary>
-          <Summary alerts={alerts} targets={targets} sites={sites} machines={machines} range={range} />
+          <Summary {...{ alerts, targets, blindSpots, sites, machines, range }} />
         </LoadBoundary>
       </div>
       {!isTenant &&
@@ -64,6 +66,7 @@ export default function OverviewPage() {
           <div>
             <Firing {...alerts} />
             <DownTargets loaded={targets} />
+            <BlindSpots {...blindSpots} hasRules={alerts.rules.length > 0} />
           </div>
           <div class={styles.side}>
             {Changes && <Changes chosen={chosen} range={range} />}

@@ -84,7 +84,8 @@ export async function callApi<T>(
   }
   if (parsed.status !== 'success')
     throw new ApiFailure(parsed.errorType ?? 'error', parsed.error ?? `The server answers ${response.status}.`)
-  return { data: parsed.data, warnings: parsed.warnings ?? [], infos: parsed.infos ?? [], tookMs }
+  // Some routes have further fields beside `data`
+  return { ...parsed, warnings: parsed.warnings ?? [], infos: parsed.infos ?? [], tookMs }
 }
 
 /** Alertmanager's errors are a string or `{ message }`, and those of Prometheus are `{ error }`. */

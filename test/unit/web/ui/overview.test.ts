@@ -12,6 +12,7 @@ const well = {
   rules: { total: 2, failing: 0, unevaluated: 0 },
   targets: { total: 3, down: 0, unknown: 0 },
   sites: { total: 0, down: 0, missing: 0 },
+  blindSpots: 0,
   machinesMissing: 0,
   nodesUnresponsive: 0,
 }
@@ -28,6 +29,7 @@ it.each([
   [{ alerts: ['warning'], targets: { ...well.targets, down: 2 } }, 'bad: 1 alert firing, 2 targets down'],
   [{ sites: { total: 2, down: 1, missing: 1 } }, 'bad: 1 site down, 1 site without data'],
   [{ nodesUnresponsive: 1, rules: { ...well.rules, failing: 1 } }, 'bad: 1 node unresponsive, 1 rule failing'],
+  [{ blindSpots: 2 }, 'bad: 2 blind spots'],
   [{ machinesMissing: 1_200 }, 'warning: 1,200 machines without data'],
   [{ targets: { ...well.targets, unknown: 1 } }, 'off: 1 target not scraped yet'],
   [{ rules: { ...well.rules, unevaluated: 2 } }, 'off: 2 rules not evaluated yet'],

@@ -11,6 +11,7 @@ export type Health = Readonly<{
   rules: Readonly<{ total: number; failing: number; unevaluated: number }>
   targets: Readonly<{ total: number; down: number; unknown: number }>
   sites: Readonly<{ total: number; down: number; missing: number }>
+  blindSpots: number
   machinesMissing: number
   nodesUnresponsive: number
 }>
@@ -25,24 +26,26 @@ export function headlineOf({
   rules,
   targets,
   sites,
+  blindSpots,
   machinesMissing,
   nodesUnresponsive,
 }: Health): Headline {
   const problems = (
     [
-      [alerts.length, 'alert', 'firing', alerts.includes('bad')],
-      [targets.down, 'target', 'down', true],
-      [sites.down, 'site', 'down', true],
-      [nodesUnresponsive, 'node', 'unresponsive', true],
-      [rules.failing, 'rule', 'failing', true],
-      [machinesMissing, 'machine', 'without data', false],
-      [sites.missing, 'site', 'without data', false],
+      [alerts.length, `${counted(alerts.length, 'alert')} firing`, alerts.includes('bad')],
+      [targets.down, `${counted(targets.down, 'target')} down`, true],
+      [sites.down, `${counted(sites.down, 'site')} down`, true],
+      [nodesUnresponsive, `${counted(nodesUnresponsive, 'node')} unresponsive`, true],
+      [rules.failing, `${counted(rules.failing, 'rule')} failing`, true],
+      [blindSpots, counted(blindSpots, 'blind spot'), true],
+      [machinesMissing, `${counted(machinesMissing, 'machine')} without data`, false],
+      [sites.missing, `${counted(sites.missing, 'site')} without data`, false],
     ] as const
   ).filter(([count]) => count > 0)
   if (problems.length > 0) {
-    const text = problems.map(([count, noun, state]) => `${counted(count, noun)} ${state}`).join(', ')
+    const text = problems.map(([, phrase]) => phrase).join(', ')
     return {
-      level: problems.some(([, , , isBad]) => isBad) ? 'bad' : 'warning',
+      level: problems.some(([, , isBad]) => isBad) ? 'bad' : 'warning',
       text: data === 'uncertain' ? `${text}. Some data is missing or outdated` : text,
     }
   }

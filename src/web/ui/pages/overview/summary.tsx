@@ -14,6 +14,7 @@ import { Sparkline } from '../../graphs/sparkline.tsx'
 import { isHive, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi, type Loaded, type LoadedApi } from '../../server/load.ts'
 import { countText, queryLink } from '../../text.ts'
+import type { useBlindSpots } from './blind-spots.tsx'
 import { combined, tag } from './combined-query.ts'
 import type { useAlerts } from './firing.tsx'
 import { headlineOf, type Health } from './headline.ts'
@@ -36,6 +37,7 @@ const trendExpressions = {
 type Props = Readonly<{
   alerts: ReturnType<typeof useAlerts>
   targets: LoadedApi<TargetsOverview>
+  blindSpots: ReturnType<typeof useBlindSpots>
   sites: ReturnType<typeof useSites>
   machines: ReturnType<typeof useMachines>
   range: SampledRange
@@ -136,7 +138,7 @@ function targetsLink(count: number, { answer }: LoadedApi<TargetsOverview>): str
 }
 
 function healthOf(
-  { alerts, targets, sites, machines }: Props,
+  { alerts, targets, blindSpots, sites, machines }: Props,
   totals: LoadedApi<SeriesData>,
   hive: LoadedApi<AlertCounts>,
 ): Health {
@@ -144,7 +146,7 @@ function healthOf(
     all.filter((one) => one[name] === value).length
   const { up = 0, down: failed = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
   return {
-    data: reliabilityOf([alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive]),
+    data: reliabilityOf([alerts.loaded, targets, blindSpots.loaded, sites.loaded, machines.loaded, totals, hive]),
     alerts: alertsOf(alerts),
     rules: {
       total: alerts.rules.length,
@@ -162,6 +164,7 @@ function healthOf(
       down: count(sites.all, 'state', 'down'),
       missing: count(sites.all, 'state', 'no data'),
     },
+    blindSpots: blindSpots.all.length + blindSpots.omitted,
     machinesMissing: count(machines.all, 'state', 'missing'),
     nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,
   }

@@ -1,0 +1,143 @@
+// What the server should watch and does not, or cannot deliver. While there is none, this shows only the offer of the
+// rule that would report it.
+import { useState } from 'preact/hooks'
+import {
+  blindSpotsPath,
+  dismissalPath,
+  type BlindSpot,
+  type BlindSpotKind,
+  type BlindSpotsResponse,
+} from '../../../../../protocols/http/blind-spots.ts'
+import { manualLink } from '../../../../../protocols/http/manual.ts'
+import { Button } from '../../design/button.tsx'
+import { Summary } from '../../design/disclosure.tsx'
+import { Long } from '../../design/labels.tsx'
+import { List } from '../../design/list.tsx'
+import { State } from '../../design/state.tsx'
+import { isTrial } from '../../navigation/address.ts'
+import { CopyButton } from '../../parts/copy-button.tsx'
+import { useOrder } from '../../parts/order-button.tsx'
+import { Highlighted } from '../../parts/source-code.tsx'
+import { Sure } from '../../parts/sure.tsx'
+import { WithoutRows } from '../../parts/without-rows.tsx'
+import { formOf } from '../../server/api.ts'
+import { isTenant, may } from '../../server/caller.ts'
+import { useApiState } from '../../server/load.ts'
+import { agoText, countText, queryLink, seriesText, timeText, type LabelSet } from '../../text.ts'
+import styles from './overview-blind-spots.module.css'
+import { OverviewSection } from './section.tsx'
+import { ShowMore } from './trends.tsx'
+
+const firstRows = 5
+const moreRows = 100
+
+/** The application's addresses are relative, so that they work behind a prefix. */
+const relative = (path: string): string => path.slice(1)
+const linkTo = (page: string, search = ''): string => `${page}?${formOf({ search }).toString()}`
+
+/** The name of each kind, and the page that has its details. */
+const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labels: LabelSet) => string }>>> = {
+  'silent-sender': {
+    name: 'Silent sender',
+    link: ({ job = '', instance }) =>
+      queryLink(instance === undefined ? `target_info${seriesText({ job })}` : `up${seriesText({ job, instance })}`),
+  },
+  'empty-job': { name: 'Job without targets', link: () => 'service-discovery' },
+  'unscraped-target': { name: 'Target that nobody scrapes', link: () => 'targets' },
+  'dead-rule': { name: 'Rule without data', link: ({ rule }) => linkTo('rules', rule) },
+  'failing-receiver': { name: 'Failing receiver', link: () => 'notifications?view=receivers' },
+}
+
+export function useBlindSpots() {
+  // A trial notifies nobody, and has no such list
+  const loaded = useApiState<readonly BlindSpot[]>(isTrial ? '' : relative(blindSpotsPath), {}, 10_000)
+  const { data: all = [], omitted = 0, suggestedRule } = (loaded.answer ?? {}) as Partial<BlindSpotsResponse>
+  return { loaded, all, omitted, suggestedRule }
+}
+
+/** @param hasRules without any, the overview's next step is a first alert, and the rule is not offered yet. */
+export function BlindSpots({
+  loaded,
+  all,
+  omitted,
+  suggestedRule,
+  hasRules,
+}: ReturnType<typeof useBlindSpots> & Readonly<{ hasRules: boolean }>) {
+  const [rowsMax, setRowsMax] = useState(firstRows)
+  const offered = !isTenant && (hasRules || all.length > 0) ? suggestedRule : undefined
+  if (all.length === 0 && offered === undefined) return <WithoutRows title="Blind spots" loaded={loaded} />
+
+  const shown = everyKindFirst(all).slice(0, rowsMax)
+  return (
+    <OverviewSection title="Blind spots" aside={<a href={manualLink('blind-spots')}>Manual</a>} of={[loaded]}>
+      <List class={styles.list}>
+        {shown.map((spot) => (
+          <Entry key={spot.id} spot={spot} dismissed={loaded.again} />
+        ))}
+        {omitted > 0 && shown.length === all.length && (
+          <li class="quiet">{countText(omitted)} more are beyond the limit of this list.</li>
+        )}
+        {offered !== undefined && <RuleOffer rule={offered} />}
+      </List>
+      <ShowMore count={Math.min(moreRows, all.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
+    </OverviewSection>
+  )
+}
+
+/** The many targets of one dead site must not hide a failing receiver. */
+function everyKindFirst(all: readonly BlindSpot[]): BlindSpot[] {
+  const byKind = [...Map.groupBy(all, ({ kind }) => kind).values()]
+  return [...byKind.map(([first]) => first!), ...byKind.flatMap((spots) => spots.slice(1))]
+}
+
+function Entry({ spot, dismissed }: Readonly<{ spot: BlindSpot; dismissed: () => void }>) {
+  const { id, kind, labels, since, message } = spot
+  const [isConfirming, setConfirming] = useState(false)
+  const { isUnderWay, problem, send } = useOrder(dismissed)
+  return (
+    <li class={styles.entry} data-state="bad">
+      <div>
+        <a href={kinds[kind].link(labels)}>{kinds[kind].name}</a>{' '}
+        <time class="quiet" dateTime={since} title={timeText(Date.parse(since))}>
+          began {agoText(since)}
+        </time>
+      </div>
+      {may('silence') && (
+        <Button isSmall disabled={isUnderWay} onClick={() => setConfirming(true)}>
+          Dismiss
+        </Button>
+      )}
+      <p>
+        <Long text={message} most={500} />
+      </p>
+      {problem !== '' && (
+        <p role="alert">
+          <State of="bad">{problem}</State>
+        </p>
+      )}
+      {isConfirming && (
+        <Sure action="Dismiss" act={() => send(relative(dismissalPath(id)), {})} close={() => setConfirming(false)}>
+          Is this on purpose? {kinds[kind].name} <code>{seriesText(labels)}</code> is then no longer listed or notified,
+          until it has worked again.
+        </Sure>
+      )}
+    </li>
+  )
+}
+
+const RuleOffer = ({ rule }: { rule: string }) => (
+  <li>
+    <details class={styles.offer}>
+      <Summary>
+        No alert reports blind spots, such as a dead agent. Add the rule <b>BlindSpot</b>
+      </Summary>
+      <p>
+        Save this as a file, and name it under <code>rule_files</code>. A job must scrape this server itself.
+      </p>
+      <pre tabIndex={0}>
+        <Highlighted text={rule} language="yaml" />
+      </pre>
+      <CopyButton isSmall text={rule} children="Copy the rule" />
+    </details>
+  </li>
+)
