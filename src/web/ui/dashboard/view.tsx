@@ -57,8 +57,9 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const leaveKiosk = (): void => setParameters({ kiosk: null })
   const mode = useDisplayMode(parameters, leaveKiosk)
 
+  const firstRange = useFirstRange(dashboard, dashboard.isOwn)
   // Only the normal page takes over the time range from the previous page. Other modes follow their URL
-  const [range, setRange] = useTimeRange(useFirstRange(dashboard, dashboard.isOwn), mode === '')
+  const [range, setRange] = useTimeRange(firstRange, mode === '')
   const { from, to } = range
   const refresh = parameters.get('refresh') ?? dashboard.refresh
   const { shown, loadedAtMs, again } = useShownTime(range, refresh, dashboard)
@@ -147,7 +148,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                     <span>{values}</span>
                   </Button>
                 )}
-                <TimePicker range={range} set={setRange} />
+                <TimePicker range={range} set={setRange} isDefault={range === firstRange} />
                 <RefreshControl refresh={refresh} choose={(every) => setParameters({ refresh: every })} again={again} />
               </div>
             )}

@@ -170,10 +170,13 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       )}
     </>
   )
-  const occurrences = (
-    <Section title={`The last ${occurrenceDays} days`} of={[list]}>
-      <Occurrences list={list} labels={stored ?? labels} now={now} />
-    </Section>
+  const below = (
+    <>
+      {active !== undefined && Changes && <Changes key={active.id} incident={active} now={now} />}
+      <Section title={`The last ${occurrenceDays} days`} of={[list]}>
+        <Occurrences list={list} labels={stored ?? labels} now={now} />
+      </Section>
+    </>
   )
 
   return (
@@ -190,7 +193,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       {dataEnd !== undefined && (
         <Notice kind="warning">Its last incident ended for lack of data: {dataEndText(dataEnd)}.</Notice>
       )}
-      <DetailsLayout side={isUneventful ? null : side} below={occurrences}>
+      <DetailsLayout side={isUneventful ? null : side} below={below}>
         <SummaryCard state={kind} {...{ labels, annotations, figures }}>
           {sent !== undefined && <Suppression alert={sent} known={known} />}
           {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && (
@@ -219,7 +222,6 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
             )}
           </GraphCard>
         )}
-        {active !== undefined && Changes && <Changes key={active.id} incident={active} now={now} />}
       </DetailsLayout>
     </>
   )

@@ -24,7 +24,8 @@ import { Summary } from './overview/summary.tsx'
 import { isTrial } from '../navigation/address.ts'
 
 export default function OverviewPage() {
-  const [chosen, choose] = useTimeRange(useFirstRange({ from: 'now-1h', to: 'now' }))
+  const firstRange = useFirstRange({ from: 'now-1h', to: 'now' })
+  const [chosen, choose] = useTimeRange(firstRange)
   const { startMs, endMs } = resolveRange(chosen, nowMs())
   // Graphs of more than six hours are refreshed less often: they cost more, and change more slowly
   const range = useSampledRange(chosen, choose, useNow(endMs - startMs > 6 * 3_600_000 ? 120_000 : 30_000))
@@ -47,7 +48,7 @@ export default function OverviewPage() {
   return (
     <>
       <PageHeader title="Overview">
-        <TimePicker range={chosen} set={choose} />
+        <TimePicker range={chosen} set={choose} isDefault={chosen === firstRange} />
       </PageHeader>
       <div>
         <LoadBoundary>

@@ -15,8 +15,9 @@ export type RangeProps = Readonly<{ range: TimeRange; set: (range: TimeRange) =>
 
 const isSame = (a: TimeRange | undefined, b: TimeRange): boolean => a?.from === b.from && a.to === b.to
 
-export function TimePicker({ range, set }: RangeProps) {
-  const previous = usePrevious(range)
+/** @param isDefault the user has not chosen the range, so a change of it is nothing to undo. */
+export function TimePicker({ range, set, isDefault = false }: RangeProps & Readonly<{ isDefault?: boolean }>) {
+  const previous = usePrevious(range, isDefault)
   const text = rangeText(range, nowMs())
   const move = (startBy: number, endBy: number): void => set(movedRange(range, startBy, endBy, nowMs()))
   const group = useRef<HTMLSpanElement>(null)
@@ -58,8 +59,9 @@ export function TimePicker({ range, set }: RangeProps) {
 /**
  * The range before the present one. Returning to it, also by the browser's back button, uncovers the range before that.
  */
-function usePrevious(range: TimeRange): TimeRange | undefined {
+function usePrevious(range: TimeRange, isDefault: boolean): TimeRange | undefined {
   const visited = useRef<TimeRange[]>([]).current
+  if (isDefault) visited.length = 0
   if (isSame(visited.at(-2), range)) visited.pop()
   else if (!isSame(visited.at(-1), range)) visited.push(range)
   return visited.at(-2)

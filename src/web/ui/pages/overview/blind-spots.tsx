@@ -128,9 +128,7 @@ function Entry({ spot, dismissed }: Readonly<{ spot: BlindSpot; dismissed: () =>
 const RuleOffer = ({ rule }: { rule: string }) => (
   <li>
     <details class={styles.offer}>
-      <Summary>
-        No alert reports blind spots, such as a dead agent. Add the rule <b>BlindSpot</b>
-      </Summary>
+      <Summary>No alert reports blind spots, such as a dead agent. Add the rule BlindSpot.</Summary>
       <p>
         Save this as a file, and name it under <code>rule_files</code>. A job must scrape this server itself.
       </p>
