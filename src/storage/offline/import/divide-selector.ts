@@ -27,10 +27,9 @@ export async function divideSelector(
       throw thrown
     })
   const divideBy = async (name: string): Promise<Selector[] | null> => {
-    const values = (await list(`label/${encodeURIComponent(name)}/values`)).sort(compareText)
+    const values = [...new Set(await list(`label/${encodeURIComponent(name)}/values`))]
     if (values.length < 2) return null
-    const middle = values.length >> 1
-    const value = `(?s)${patternFrom(values[middle]!, values[middle - 1]!)}`
+    const value = dividingPattern(values)
     return (['=~', '!~'] as const).map((kind) => [...selector, { name, kind, value }])
   }
 
@@ -50,13 +49,30 @@ function listIn(json: Uint8Array): string[] {
 }
 
 /**
- * A pattern that matches `first` and all texts that are sorted after it, but not `previous` and those before it. Unlike
- * a list of the values, it is short. For `node` after `nginx`, it is like `[^\x00-n].*|n(?:[^\x00-n].*)`.
+ * A pattern that matches some of the different values, but not all: those in which the first character after the common
+ * prefix is in a range, such as `node_[m-x].*`. A list of the values would be too long for a URL.
  */
-export function patternFrom(first: string, previous: string): string {
-  const code = first.codePointAt(0)!
-  const literal = (point: number): string => `\\x{${point.toString(16)}}`
-  if (code !== previous.codePointAt(0)) return `[${literal(code)}-\\x{10ffff}].*`
-  const { length } = String.fromCodePoint(code)
-  return `[^\\x00-${literal(code)}].*|${literal(code)}(?:${patternFrom(first.slice(length), previous.slice(length))})`
+export function dividingPattern(values: readonly string[]): string {
+  const sorted = values.toSorted(compareText)
+  const first = Array.from(sorted[0]!)
+  const last = Array.from(sorted.at(-1)!)
+  const prefix = last.slice(
+    0,
+    last.findIndex((character, i) => character !== first[i]),
+  )
+  const { length } = prefix.join('')
+
+  const codes = sorted.map((value) => value.codePointAt(length))
+  const middle = sorted.length / 2
+  let start = codes.indexOf(codes.at(-1))
+  for (let i = 1; i < codes.length; i++)
+    if (codes[i] !== codes[i - 1] && Math.abs(i - middle) < Math.abs(start - middle)) start = i
+
+  const literalPrefix = prefix.map((character) => literal(character.codePointAt(0)!)).join('')
+  return `(?s)${literalPrefix}[${literal(codes[start]!)}-${literal(codes.at(-1)!)}].*`
+}
+
+function literal(code: number): string {
+  const character = String.fromCodePoint(code)
+  return /\w/.test(character) ? character : `\\x{${code.toString(16)}}`
 }

@@ -3,14 +3,14 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { readExportLines } from '../../../../protocols/remote/export-lines.ts'
 import { seededRng } from '../../../../src/core/base/rng.ts'
-import { compareLabels, compareText } from '../../../../src/core/model/labels.ts'
+import { compareLabels } from '../../../../src/core/model/labels.ts'
 import { compileMatcher } from '../../../../src/core/model/matching.ts'
 import { formatFloatF } from '../../../../src/core/model/number-text.ts'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
 import { Room } from '../../../../src/core/ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../../../src/core/ports/disk.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
-import { patternFrom } from '../../../../src/storage/offline/import/divide-selector.ts'
+import { dividingPattern } from '../../../../src/storage/offline/import/divide-selector.ts'
 import { writeBlocks } from '../../../../src/storage/offline/import/run-blocks.ts'
 import { keyOf, labelsOf, RunBuffer } from '../../../../src/storage/offline/import/runs.ts'
 import { Staging } from '../../../../src/storage/offline/import/staging.ts'
@@ -115,12 +115,11 @@ it('sorts keys like their labels', () => {
   fc.assert(property, { numRuns: 2000 })
 })
 
-it('divides sorted values by a pattern', () => {
+it('divides values by a short pattern', () => {
+  expect(dividingPattern(['a.b_x', 'a.b_c', 'a.b_m1', 'a.b_m2', 'a.b_'])).toBe('(?s)a\\x{2e}b_[m-x].*')
   const property = fc.property(fc.uniqueArray(oddText, { minLength: 2 }), (values) => {
-    const middle = values.sort(compareText).length >> 1
-    const value = `(?s)${patternFrom(values[middle], values[middle - 1])}`
-    const matcher = compileMatcher({ name: 'a', kind: '=~', value })
-    expect(values.filter((one) => matcher.matches(one))).toEqual(values.slice(middle))
+    const matcher = compileMatcher({ name: 'a', kind: '=~', value: dividingPattern(values) })
+    expect(new Set(values.map((value) => matcher.matches(value)))).toEqual(new Set([true, false]))
   })
   fc.assert(property)
 })
