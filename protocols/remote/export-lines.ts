@@ -5,7 +5,7 @@
 // `null` is a staleness marker, the only NaN that VictoriaMetrics stores. Series come in any order, and a long one has
 // several lines. The numbers are read from the bytes, because JSON.parse would make an object for each of them.
 import { PromhiveError } from '../../src/core/base/errors.ts'
-import { labelsFromObject, type Labels } from '../../src/core/model/labels.ts'
+import { compareText, labelsFromObject, type Labels } from '../../src/core/model/labels.ts'
 import { parseGoFloat } from '../../src/core/model/number-text.ts'
 import type { SampleColumns } from '../../src/core/model/samples.ts'
 import { staleHigh, staleLow } from '../../src/core/model/staleness.ts'
@@ -64,7 +64,33 @@ function hasAt(bytes: Buffer, at: number, expected: Buffer): boolean {
   return true
 }
 
+/** An object of texts that are neither empty nor have escapes. */
+const plainLabels = /^\{"[^"\\]+":"[^"\\]+"(?:,"[^"\\]+":"[^"\\]+")*\}$/
+
 function readLabels(json: string): Labels | null {
+  return (plainLabels.test(json) ? readPlainLabels(json) : null) ?? readAnyLabels(json)
+}
+
+/** Fast path: an insertion sort of pairs that are mostly in order. Null if a name occurs twice. */
+function readPlainLabels(json: string): Labels | null {
+  const pieces = json.split('"')
+  const labels: string[] = []
+  for (let i = 1; i < pieces.length; i += 4) {
+    const name = pieces[i]!
+    let at = labels.length
+    labels.push(name, name)
+    for (; at > 0 && compareText(labels[at - 2]!, name) >= 0; at -= 2) {
+      if (labels[at - 2] === name) return null
+      labels[at] = labels[at - 2]!
+      labels[at + 1] = labels[at - 1]!
+    }
+    labels[at] = name
+    labels[at + 1] = pieces[i + 2]!
+  }
+  return labels
+}
+
+function readAnyLabels(json: string): Labels | null {
   try {
     const object = JSON.parse(json) as Record<string, string>
     return Object.values(object).every((value) => typeof value === 'string') ? labelsFromObject(object) : null

@@ -4,6 +4,7 @@
 // that only has subcommands. Actions import their modules when they run, to keep the start quick.
 import { type Command, Option } from 'commander'
 import { decodeText } from '../../../core/base/text-file.ts'
+import { setSmallHeapFlags } from '../../../core/ports/node/heap-flags.js'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { exitCodes } from '../check/io.ts'
 import {
@@ -240,6 +241,8 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
     'Imports samples from VictoriaMetrics, or from a server with remote read. Resumes if it is repeated.',
     async (url: string, directory: string | undefined, flags: CreateFromUrlFlags) => {
       const { createFromUrl } = await import('./create-from-url.ts')
+      // On a large machine, V8 would let garbage take more memory than the import needs
+      setSmallHeapFlags()
       const server = { url, httpConfigFile: flags['http.config.file'], headers: flags.header }
       await createFromUrl({ ...shared(), ...flags, server, dataDirectory: directory ?? defaultDirectory }, io)
       return exitCodes.success
