@@ -21,7 +21,10 @@ export type Machines = Readonly<{
   localInstances?: readonly LocalInstance[] | undefined
   /** From the table: the records of a backup whose nodes have not joined yet. */
   awaitedOwners?: readonly NamedOwner[] | undefined
-  /** Whether rule 1 is in use. It is not while a member lacks the capability `nodeLabels`. */
+  /**
+   * False while a member lacks the capability `nodeLabels`. Rule 2 then comes before rule 1, and a label that names no
+   * node is ignored.
+   */
   followsNodeLabels?: boolean
 }>
 
@@ -42,22 +45,27 @@ type NodePlace = Pick<NodeFacts, 'number' | 'name' | 'host' | 'absence'>
 
 export function machineOfTarget(hive: Machines, target: LocalTarget): TargetMachine {
   const { nodes } = hive
-  if (hive.followsNodeLabels === true && target.nodeLabel !== undefined) {
-    const named = nodeNamed(nodes, target.nodeLabel)
-    if (named === undefined) return { chosenBy: 'label', name: target.nodeLabel, nodes: [] }
-
-    const neighbours = nodes.filter((node) => node !== named && isOnMachineOf(named, node))
-    return { chosenBy: 'label', name: named.name, nodes: [named, ...neighbours] }
-  }
+  const labelled = target.nodeLabel === undefined ? undefined : machineOfLabel(nodes, target.nodeLabel)
+  if (labelled !== undefined && hive.followsNodeLabels === true) return labelled
 
   const namesakes = nodes.filter((node) => isNamedAfter(target, node))
   if (namesakes.length > 0) return { chosenBy: 'instance', name: namesakes[0]!.name, nodes: namesakes }
+  // Older nodes follow once the label has been copied into a record. This node must not scrape the target until then
+  if (labelled !== undefined && labelled.nodes.length > 0) return labelled
 
   const recorded = recordedMachine(hive, target.labelsHash) ?? recordedMachine(hive, instanceHashOf(target))
   if (recorded !== undefined) return recorded
 
   const awaited = hive.awaitedOwners?.find((owner) => isNamedAfter(target, owner))
   return awaited === undefined ? machineOfNode(nodes, preferring(nodes, isMember)[0]!) : awaitedMachine(awaited)
+}
+
+function machineOfLabel(nodes: readonly NodeFacts[], label: string): TargetMachine {
+  const named = nodeNamed(nodes, label)
+  if (named === undefined) return { chosenBy: 'label', name: label, nodes: [] }
+
+  const neighbours = nodes.filter((node) => node !== named && isOnMachineOf(named, node))
+  return { chosenBy: 'label', name: named.name, nodes: [named, ...neighbours] }
 }
 
 function recordedMachine(

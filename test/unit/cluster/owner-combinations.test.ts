@@ -201,7 +201,18 @@ it.each([
   { name: 'by a former name', item: labelled('x'), states: [{}, { formerNames: ['x'] }], owner: 2 },
   { name: 'by a name before a former one', item: labelled('n1'), states: [{ formerNames: ['n1'] }, {}], owner: 2 },
   { name: 'for a replacement', item: labelled('n1'), states: [{}, { absence: 'left' }, { name: 'n1-3' }], owner: 3 },
-  { name: 'only once all nodes know it', item: labelled('n1'), rules: { followsNodeLabels: false }, owner: 1 },
+  {
+    name: 'over a record beside older nodes',
+    item: labelled('n1', 'localhost', ''),
+    rules: { followsNodeLabels: false },
+    owner: 2,
+  },
+  {
+    name: 'over `instance` only once all nodes know it',
+    item: labelled('n1'),
+    rules: { followsNodeLabels: false },
+    owner: 1,
+  },
 ])('the label __promhive_node__ decides $name', ({ item, states = [{}, {}], rules, owner }) => {
   const hive = { slots: [1], nodes: states.map(nodeWith), localInstances, pinsLocalTargets: true }
   expect(ownerOf({ ...hive, followsNodeLabels: true, ...rules }, item)).toEqual({ node: owner, reason: 'own-machine' })
