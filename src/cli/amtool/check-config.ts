@@ -37,7 +37,7 @@ export function checkConfigs(files: readonly string[], { mode, envOf, io }: Sess
     } else if (config.templates.length > 0) io.print('  SUCCESS')
     const warnings = [
       ...config.warnings,
-      ...(opened.kind === 'ok' ? templateMistakes(config, opened.templates, clock) : []),
+      ...(opened.kind === 'ok' ? [...opened.warnings, ...templateMistakes(config, opened.templates, clock)] : []),
     ]
     for (const warning of warnings) io.print(`  WARNING: ${warning}`)
     io.print('')

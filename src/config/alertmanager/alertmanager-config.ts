@@ -5,7 +5,8 @@ import type { InhibitRuleOptions } from '../../alerting/alertmanager/muting/inhi
 import type { TimeInterval } from '../../alerting/alertmanager/muting/time-intervals.ts'
 import { Route, type RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import type { TemplateFile } from '../../alerting/alertmanager/templates/templates.ts'
-import { outdatedZoneWarning } from '../../core/base/time-zone.ts'
+import { templateZoneWarnings } from '../../alerting/alertmanager/templates/zone-warnings.ts'
+import { zoneDataWarning } from '../../core/base/time-zone.ts'
 import { zoneNameWarning } from '../../alerting/alertmanager/muting/zone-names.ts'
 import { labelsKey, quote } from '../../core/model/labels.ts'
 import { printYaml } from '../../core/schema/dump.ts'
@@ -217,7 +218,8 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
       ...variables.warnings,
       ...warnings,
       ...unknownZones,
-      ...locationWarnings(namedIntervals, reader, outdatedZoneWarning),
+      ...locationWarnings(namedIntervals, reader, zoneDataWarning),
+      ...templateZoneWarnings({ path, text: source }),
       ...routeWarnings(value.route, route, reader),
     ]),
     unknownZones,

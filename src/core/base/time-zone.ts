@@ -20,29 +20,34 @@ export function fixedZone(offsetMinutes: number): TimeZone {
   return () => offset
 }
 
+/** `zone` is null if there is no usable file. `problem` says why a file that exists was passed over. */
+export type ZoneFile = Readonly<{ zone: TimeZone | null; problem: string | null }>
+
 /** The machine's time zone database. Its functions throw if the files cannot be read now, but may be later. */
 export type ZoneFiles = Readonly<{
-  /** Null if there is no usable file. */
-  read: (name: string) => TimeZone | null
+  read: (name: string) => ZoneFile
   names: () => readonly string[]
   /** Null if the machine has no database. `version`, such as `2026f`, is null if the files do not state it. */
-  source: () => Readonly<{ directory: string; version: string | null }> | null
+  source: () => Readonly<{ path: string; version: string | null }> | null
   /** The version of the runtime's own database, for comparison. */
   runtimeVersion: string | null
 }>
 
-/** `isOutdated` is absent until `outdatedZoneWarning` has compared the zone. */
-type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean }> & { isOutdated?: boolean }
+/** `isOutdated` is absent until `zoneDataWarning` has compared the zone. */
+type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean; warning: string | null }> & { isOutdated?: boolean }
 
 let files: ZoneFiles | null = null
 /** What `files` said about itself when the first of the opened zones was read. */
 let filesSource: ReturnType<ZoneFiles['source']> = null
 const opened = new Map<string, OpenedZone>()
 const openedMax = 1_000
+/** The rules that each zone's file had when it was last usable. They outlast a reload. */
+const lastRead = new Map<string, TimeZone>()
 
 /** Sets the files for this thread; null: only the runtime's database is used. */
 export function setZoneFiles(next: ZoneFiles | null): void {
   files = next
+  lastRead.clear()
   reloadZones()
 }
 
@@ -76,21 +81,24 @@ export function describeZoneData(): string {
   const runtimeVersion = files?.runtimeVersion ?? 'an unknown version'
   const source = opened.size > 0 ? filesSource : (files?.source() ?? null)
   if (source === null) return `${runtimeVersion} in Node, because the machine has no tzdata`
-  const { directory, version } = source
-  if (version === null) return directory
+  const { path, version } = source
+  if (version === null) return path
   const advice = version < runtimeVersion ? `, older than Node's ${runtimeVersion}: update tzdata` : ''
-  return `${version} in ${directory}${advice}`
+  return `${version} in ${path}${advice}`
 }
 
 /**
- * The warning for a zone whose file is older than the runtime's data, and has other offsets. The file still applies, as
- * it does for Alertmanager. Null for all other zones.
+ * The warning for a zone whose file is unusable, or is older than the runtime's data and has other offsets. An old file
+ * still applies, as it does for Alertmanager. Null for all other zones.
  */
-export function outdatedZoneWarning(name: string): string | null {
+export function zoneDataWarning(name: string): string | null {
   const found = name === 'UTC' ? null : open(name)
+  if (found === null) return null
+  if (found.warning !== null) return found.warning
+
   const fileVersion = filesSource?.version ?? null
   const runtimeVersion = files?.runtimeVersion ?? ''
-  if (found === null || fileVersion === null || fileVersion >= runtimeVersion) return null
+  if (fileVersion === null || fileVersion >= runtimeVersion) return null
 
   found.isOutdated ??= runtimeZoneName(name) !== null && differ(found.zone, runtimeZone(name), parseInt(runtimeVersion))
   if (!found.isOutdated) return null
@@ -116,20 +124,32 @@ function open(name: string): OpenedZone | null {
     return found
   } catch {
     // A shortage of file descriptors must not stop a notification. The next use tries the file again
-    const zone = runtimeZoneName(name) === null ? null : runtimeZone(name)
-    return zone && { zone, isFromFile: false }
+    const zone = lastRead.get(name) ?? (runtimeZoneName(name) === null ? null : runtimeZone(name))
+    return zone && { zone, isFromFile: lastRead.has(name), warning: null }
   }
 }
 
 function readZone(name: string): OpenedZone | null {
-  const own = files?.read(name) ?? null
-  if (own !== null) return { zone: Object.assign(own, { id: name }), isFromFile: true }
+  const { zone: own = null, problem = null } = files?.read(name) ?? {}
+  const warning = problem && `${problem}. Other data is in use`
+  if (own !== null) {
+    const zone = Object.assign(own, { id: name })
+    if (lastRead.has(name) || lastRead.size < openedMax) lastRead.set(name, zone)
+    return { zone, isFromFile: true, warning }
+  }
+
+  // The zone may be in use, and the runtime may have older rules for it, or none
+  const earlier = lastRead.get(name)
+  if (earlier !== undefined) {
+    const cause = problem ?? `the file of the time zone ${name} is missing`
+    return { zone: earlier, isFromFile: true, warning: `${cause}. Its earlier content is in use until a restart` }
+  }
 
   const mainName = runtimeZoneName(name)
   if (mainName === null) return null
   // Some systems have old names, such as US/Central, in a separate package, but have the file of the main name
-  const zone = files?.read(mainName) ?? runtimeZone(name)
-  return { zone: Object.assign(zone, { id: name }), isFromFile: false }
+  const zone = files?.read(mainName).zone ?? runtimeZone(name)
+  return { zone: Object.assign(zone, { id: name }), isFromFile: false, warning }
 }
 
 let machineZone: TimeZone | null = null

@@ -25,7 +25,7 @@ export function checked(path: string, { config, problems }: AlertmanagerLoadResu
   )
 }
 
-export type LoadedTemplates = Readonly<{ templates: Templates; paths: readonly string[] }>
+export type LoadedTemplates = Readonly<{ templates: Templates; paths: readonly string[]; warnings: readonly string[] }>
 
 export function loadTemplates(
   config: AlertmanagerConfig,
@@ -50,7 +50,7 @@ export function loadTemplates(
   const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
   if (opened.kind === 'failed')
     throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
-  return { templates: opened.templates, paths: files.map(({ path }) => path) }
+  return { templates: opened.templates, paths: files.map(({ path }) => path), warnings: opened.warnings }
 }
 
 /** A text that changes with the configuration file and its templates. Null if one of them cannot be read. */
@@ -68,6 +68,6 @@ export function checkAlertmanagerFiles(flags: ServeFlags, files: ConfigSource): 
   const path = flags['alertmanager.config.file']
   const env = flags['config.expand-env'] ? files.env : undefined
   const config = checked(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback', env }))
-  loadTemplates(config, files, nodeClock())
-  return config
+  const { warnings } = loadTemplates(config, files, nodeClock())
+  return { ...config, warnings: [...config.warnings, ...warnings] }
 }

@@ -35,9 +35,9 @@ export function receiverOpener(deps: ReceiverOpening): OpenReceivers {
   return (config, used) => {
     // An unreadable directory causes only a warning, unless it has template files that are in use
     const skipped = new SkippedDirectories(deps.templateFiles)
-    const { templates, paths } = loadTemplates(config, skipped.files, deps.clock, deps.localZone)
+    const { templates, paths, warnings } = loadTemplates(config, skipped.files, deps.clock, deps.localZone)
     skipped.refuseLoss(pathsInUse, paths)
-    for (const warning of skipped.warnings) deps.logger.warn({}, warning)
+    for (const warning of [...skipped.warnings, ...warnings]) deps.logger.warn({}, warning)
 
     const opened = openWithTemplates(config, used, templates, deps)
     // A configuration that was saved by API has no files, and is used beside the main one

@@ -357,6 +357,8 @@ export class AlertmanagerServer {
       this.#reloadMetrics.successful.set(0)
       if (this.#open !== null) this.#notices.add(reloadFailed, reloadProblems(thrown), manualTopics.reloadFailed)
       this.#logger.error({ file, err: messageOf(thrown) }, 'Loading configuration file failed')
+      // The time zones have been read again all the same
+      await this.#open?.schedules.replan()
       throw thrown
     }
   }

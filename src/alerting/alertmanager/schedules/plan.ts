@@ -3,7 +3,7 @@ import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import { parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { smallest } from '../../../core/base/extremes.ts'
-import { outdatedZoneWarning } from '../../../core/base/time-zone.ts'
+import { zoneDataWarning } from '../../../core/base/time-zone.ts'
 import { zoneNameWarning } from '../muting/zone-names.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { Route } from '../routing/route.ts'
@@ -43,7 +43,7 @@ export function planOf(schedule: Schedule, timetable: Timetable, trees: readonly
     warnings: [
       ...(shortBreaks === null ? [] : [shortBreaks]),
       ...warning(zoneNameWarning(schedule.timezone), true),
-      ...warning(outdatedZoneWarning(schedule.timezone), true),
+      ...warning(zoneDataWarning(schedule.timezone), true),
       ...warning(timetable.hasMovedWindow() ? movedWindow : null, false),
       ...warning(timetable.calendar.cron.warning(), false),
     ],

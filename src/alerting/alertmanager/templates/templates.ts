@@ -14,6 +14,7 @@ import type { TemplateInput } from './data.ts'
 import { defaultTemplates } from './default-templates.ts'
 import { notificationFunctions } from './functions.ts'
 import type { DefaultEscapes, NotificationEnv } from './functions.ts'
+import { templateZoneWarnings } from './zone-warnings.ts'
 
 /** A file of `templates:`; later ones replace what earlier ones define. */
 export type TemplateFile = Readonly<{ path: string; text: string }>
@@ -34,7 +35,7 @@ export interface Templates {
 }
 
 export type OpenedTemplates = Readonly<
-  { kind: 'ok'; templates: Templates } | { kind: 'failed'; path: string; message: string }
+  { kind: 'ok'; templates: Templates; warnings: readonly string[] } | { kind: 'failed'; path: string; message: string }
 >
 
 /** The texts of a notification are short, and a runaway template must not delay other notifications. */
@@ -98,7 +99,7 @@ export function openTemplates(
       return renderRouteLabels(written, (text, routeLabel) => run(texts(text), data, routeLabel))
     },
   }
-  return { kind: 'ok', templates }
+  return { kind: 'ok', templates, warnings: files.flatMap(templateZoneWarnings) }
 }
 
 function remembered(parse: (text: string) => Parsed): (text: string) => Parsed {

@@ -1,8 +1,10 @@
 // Like Go, takes time zones from the machine's files, so that an update of the system's tzdata corrects them.
-import { readdirSync, readFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { setLocalZone, setZoneFiles, type ZoneFiles } from '../../base/time-zone.ts'
-import { ifUsable } from '../../base/file-errors.ts'
+import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { setLocalZone, setZoneFiles, type ZoneFile, type ZoneFiles } from '../../base/time-zone.ts'
+import { messageOf } from '../../base/errors.ts'
+import { ifUsable, isShortage } from '../../base/file-errors.ts'
+import { zoneDatabaseAt, type ZoneDatabase } from './zone-databases.ts'
 import { decodeZoneFile } from './zone-file.ts'
 
 /** The directories that Go searches after $ZONEINFO, in its order. */
@@ -22,35 +24,37 @@ export function loadMachineZones(): void {
 /** The file of UTC is never read. /etc/localtime often links to it, so a zone mounted there has overwritten it. */
 const isUtc = (name: string): boolean => /^(Etc\/)?(UTC|UCT|Universal|Zulu)$/.test(name)
 
-/** For each zone, the first directory with a usable file applies. */
-export function zoneFilesIn(directories: readonly string[]): ZoneFiles {
-  const firstOf = <T>(read: (directory: string) => T): T | null => {
-    for (const directory of directories) {
-      const result = ifUsable(() => read(directory))
-      if (result !== null) return result
-    }
-    return null
-  }
+/** For each zone, the first directory or archive with a usable file applies. */
+export function zoneFilesIn(paths: readonly string[]): ZoneFiles {
+  const databases = paths.map(zoneDatabaseAt)
+  const first = (): ZoneDatabase | undefined => databases.find((one) => ifUsable(one.isEmpty) === false)
   return {
-    read: (name) => (isUtc(name) ? null : firstOf((directory) => decodeZoneFile(readFileSync(join(directory, name))))),
+    read: (name) => readZoneFile(isUtc(name) ? [] : databases, name),
     runtimeVersion: process.versions['tz'] ?? null,
-    names: () => firstOf(namesIn) ?? [],
-    source: () =>
-      firstOf((directory) => (readdirSync(directory).length > 0 ? { directory, version: versionIn(directory) } : null)),
+    names: () => ifUsable(() => first()?.names()) ?? [],
+    source() {
+      const database = first()
+      return database === undefined ? null : { path: database.path, version: versionOf(database) }
+    },
   }
 }
 
-/** Zones begin with a capital. That omits tables, and the copies in posix/ and right/. */
-function namesIn(directory: string): string[] {
-  return readdirSync(directory, { withFileTypes: true })
-    .filter(({ name }) => /^[A-Z]/.test(name))
-    .flatMap((entry) =>
-      entry.isDirectory() ? namesIn(join(directory, entry.name)).map((name) => `${entry.name}/${name}`) : entry.name,
-    )
+function readZoneFile(databases: readonly ZoneDatabase[], name: string): ZoneFile {
+  let problem: string | null = null
+  for (const { path, read } of databases) {
+    try {
+      const file = read(name)
+      if (file !== null) return { zone: decodeZoneFile(file), problem }
+    } catch (thrown) {
+      if (isShortage(thrown)) throw thrown
+      problem ??= `cannot read the time zone ${name} in ${path}: ${messageOf(thrown)}`
+    }
+  }
+  return { zone: null, problem }
 }
 
-function versionIn(directory: string): string | null {
-  const read = (name: string): string | null => ifUsable(() => readFileSync(join(directory, name), 'latin1'))
+function versionOf(database: ZoneDatabase): string | null {
+  const read = (name: string): string | null => ifUsable(() => database.read(name))?.toString('latin1') ?? null
   // macOS and the BSDs have the second file
   return /^(?:# version )?(\d{4}[a-z]+)/.exec(read('tzdata.zi') ?? read('+VERSION') ?? '')?.[1] ?? null
 }

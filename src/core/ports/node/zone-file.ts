@@ -11,6 +11,8 @@ export function decodeZoneFile(file: Uint8Array): TimeZone {
   if (!/^TZif[2-9]/.test(bytes.toString('latin1', 0, 5))) throw new RangeError('not a time zone file')
   // The data is there twice: with times of 4 bytes, and of 8
   const { count, times, indexes, types, names, end } = layoutAt(bytes, layoutAt(bytes, 0, 4).end, 8)
+  // The rule is the last line. Without it, the file would seem valid, but have no summer time
+  if (bytes.indexOf('\n', end + 1) < 0) throw new RangeError('the file is cut off')
   const offsetOf = (type: number): ClockOffset => {
     const name = names + bytes.readUInt8(types + 6 * type + 5)
     return {

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -6,12 +6,14 @@ import { Calendar } from '../../../../src/alerting/alertmanager/schedules/calend
 import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
 import {
   describeZoneData,
-  outdatedZoneWarning,
+  zoneDataWarning,
   reloadZones,
   setZoneFiles,
   timeZone,
 } from '../../../../src/core/base/time-zone.ts'
 import { unknownZone } from '../../../../src/alerting/alertmanager/muting/zone-names.ts'
+import { openTemplates } from '../../../../src/alerting/alertmanager/templates/templates.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { zoneFilesIn } from '../../../../src/core/ports/node/machine-zone.ts'
 import { scheduleDraft } from '../../../support/alertmanager/schedules.ts'
 
@@ -59,6 +61,55 @@ it('uses the runtime for a missing or damaged file, and for UTC', () => {
   expect(['US/Eastern', 'Asia/Kolkata', 'EST', 'CET'].map(unknownZone)).toEqual([null, null, null, null])
 })
 
+it('warns of a file that is cut off within its rule, and uses other data', () => {
+  writeZone('Europe/Berlin', 5, 'AAA-5BBB,M3.5.0,M10.5.0')
+  const path = join(directory, 'Europe/Berlin')
+  writeFileSync(path, readFileSync(path).subarray(0, -10))
+  expect(hoursIn('Europe/Berlin')).toBe(1)
+  expect(zoneDataWarning('Europe/Berlin')).toContain(`in ${directory}: the file is cut off`)
+})
+
+it('keeps a zone in use whose file is damaged or missing at a reload, and warns until it is back', () => {
+  const names = ['Europe/Berlin', 'Only/InFiles']
+  const state = () => names.map((name) => [hoursIn(name), zoneDataWarning(name)])
+  for (const name of names) writeZone(name, 5)
+  state()
+
+  writeFileSync(join(directory, 'Europe/Berlin'), '')
+  rmSync(join(directory, 'Only/InFiles'))
+  reloadZones()
+  expect(state()).toEqual([
+    [5, expect.stringContaining('not a time zone file')],
+    [5, expect.stringContaining('is missing')],
+  ])
+
+  for (const name of names) writeZone(name, 6)
+  reloadZones()
+  expect(state()).toEqual(names.map(() => [6, null]))
+})
+
+it('reads an uncompressed zip archive, and explains a compressed one', () => {
+  // Made by `zip -0 -r`, with Test/Zone at +5 hours
+  const zip = Buffer.from(
+    'UEsDBAoAAAAAAJKGI14AAAAAAAAAAAAAAAAFAAAAVGVzdC9QSwMECgAAAAAAkoYjXpOAxgd1AAAAdQAAAAkAAABUZXN0L1pvbmVUWmlmMgAA' +
+      'AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAABAAAABAAARlAAACswNQBUWmlmMgAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA' +
+      'AAAAAAABAAAABAAARlAAACswNQAKPCswNT4tNQpQSwECHgMKAAAAAACShiNeAAAAAAAAAAAAAAAABQAAAAAAAAAAABAA7UEAAAAAVGVzdC9Q' +
+      'SwECHgMKAAAAAACShiNek4DGB3UAAAB1AAAACQAAAAAAAAAAAAAApIEjAAAAVGVzdC9ab25lUEsFBgAAAAACAAIAagAAAL8AAAAAAA==',
+    'base64',
+  )
+  const path = join(directory, 'zoneinfo.zip')
+  writeFileSync(path, zip)
+  setZoneFiles(zoneFilesIn([path]))
+  expect([hoursIn('Test/Zone'), hoursIn('Europe/Berlin'), describeZoneData()]).toEqual([5, 1, path])
+  expect(unknownZone('test/zone').advice).toBe('use Test/Zone')
+
+  const deflated = 8
+  zip.writeUInt16LE(deflated, zip.lastIndexOf('PK\x01\x02') + 10)
+  writeFileSync(path, zip)
+  reloadZones()
+  expect(zoneDataWarning('Europe/Berlin')).toContain('zip -0')
+})
+
 it('uses the runtime during a shortage, and the file afterwards', () => {
   writeZone('Europe/Berlin', 5)
   const files = zoneFilesIn([directory])
@@ -101,7 +152,7 @@ it.each([
 ])('warns of a file only if it is older than the runtime, and differs: %s with +%i', (version, hours, warning) => {
   writeFileSync(join(directory, 'tzdata.zi'), `# version ${version}\n`)
   writeZone('Asia/Tokyo', hours)
-  expect([outdatedZoneWarning('Asia/Tokyo'), hoursIn('Asia/Tokyo')]).toEqual([warning, hours])
+  expect([zoneDataWarning('Asia/Tokyo'), hoursIn('Asia/Tokyo')]).toEqual([warning, hours])
 })
 
 it('loads a configuration with a name that tzdata lacks, and names the zone in use', () => {
@@ -109,4 +160,17 @@ it('loads a configuration with a name that tzdata lacks, and names the zone in u
   const { config } = parseAlertmanagerConfig(`route: {receiver: r}\nreceivers: [{name: r}]\n${intervals}`, 'a.yml')
   const warning = 'a.yml:3:45: unknown time zone BST, which is taken for Asia/Dhaka: use Europe/London or Asia/Dhaka'
   expect(config).toMatchObject({ warnings: [warning], unknownZones: [warning] })
+})
+
+it('warns of names that tzdata lacks in templates, but lets the checks pass', () => {
+  const text = '{{ now | tz "BST" }} {{ tz `CEST` now }} {{ now | tz "Local" | tz "Asia/Tokyo" | tz "BST" }}'
+  const warnings = (path: string) => [
+    `${path}: tz: unknown time zone BST, which is taken for Asia/Dhaka: use Europe/London or Asia/Dhaka`,
+    `${path}: tz: unknown time zone CEST, so the template fails: use Europe/Berlin`,
+  ]
+  expect(openTemplates([{ path: 'a.tmpl', text }], simulatedClock(0))).toMatchObject({ warnings: warnings('a.tmpl') })
+
+  const receivers = [{ name: 'r', slack_configs: [{ api_url: 'http://127.0.0.1/', text }] }]
+  const { config } = parseAlertmanagerConfig(JSON.stringify({ route: { receiver: 'r' }, receivers }), 'a.yml')
+  expect(config).toMatchObject({ warnings: warnings('a.yml'), unknownZones: [] })
 })
