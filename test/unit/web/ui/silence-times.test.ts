@@ -49,4 +49,5 @@ it('converts between the choices for a schedule and cron', () => {
 it('shows a window in the time zone of its schedule', () => {
   expect(windowText(times(1, 3), 'Europe/Berlin')).toBe('Sat 2026-01-10 02:00 – 04:00')
   expect(windowText(times(3, 6), 'America/New_York')).toBe('Fri 2026-01-09 22:00 – Sat 01:00')
+  expect(windowText(times(1, 3), 'Only/OnTheServer')).toBe('Sat 2026-01-10 01:00 – 03:00 UTC')
 })

@@ -1,5 +1,6 @@
 // Converts between the choices of the form, such as "every day at 02:00", and the cron expressions of schedules.
 import type { Recurrence, WindowTimes } from '../../../../../protocols/http/schedules.ts'
+import { zoneNamed } from '../../text.ts'
 
 export type Repeat = 'once' | 'daily' | 'weekly' | 'cron'
 
@@ -50,6 +51,9 @@ function parseSimpleCron(cron: Recurrence['cron']): Pick<RecurrenceFields, 'time
 
 /** `Sun 2027-03-07 02:00 – 04:00`, in the time zone of the schedule. */
 export function windowText({ startsAt, endsAt }: WindowTimes, timeZone: string): string {
+  // The server's zone files may have a zone that is too new for the browser
+  if (zoneNamed(timeZone) === null) return `${windowText({ startsAt, endsAt }, 'UTC')} UTC`
+
   const partsOf = (time: string): Readonly<{ weekday: string; date: string; clock: string }> => {
     const at = new Date(time)
     return {
