@@ -1,4 +1,4 @@
-// The two forms in which Go reads a time zone database: a directory, or an uncompressed archive such as its zoneinfo.zip.
+// Go reads a time zone database in two forms: a directory, or an uncompressed archive such as its zoneinfo.zip.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { unlessAbsent } from '../../base/file-errors.ts'
@@ -45,7 +45,7 @@ function archive(path: string): ZoneDatabase {
   }
 }
 
-/** The files of a zip archive, by name. The offsets are those of sections 4.3.7, 4.3.12 and 4.3.16 of PKWARE's APPNOTE. */
+/** The files of a zip archive, by name. The offsets are those of section 4.3 of the zip specification (APPNOTE). */
 function decodeZip(zip: Buffer): Map<string, Buffer> {
   const end = zip.lastIndexOf('PK\x05\x06')
   if (end < 0) throw new RangeError('not a zip archive')
