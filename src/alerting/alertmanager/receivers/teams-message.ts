@@ -8,9 +8,9 @@ import { markdown, type Markup, withoutNamedLinks } from './markup.ts'
 import { utf8Length } from '../../../core/base/bytes.ts'
 
 /**
- * Teams documents 28 KB, but measures a message after converting it, which can add a fifth. A workflow responds with 202
- * before it posts the card, so the sender never learns that it was too large. The margin is therefore wide, for both
- * integrations, because either may have the URL of a workflow.
+ * Teams documents 28 KB, but measures a message after converting it, which can add a fifth. A workflow responds with
+ * 202 before it posts the card, so the sender never learns that it was too large. The margin is therefore wide, for
+ * both integrations, because either may have the URL of a workflow.
  */
 const messageBytesMax = 20_000
 const textBytesMin = 2_000

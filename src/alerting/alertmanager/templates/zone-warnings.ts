@@ -1,7 +1,6 @@
 // Finds calls such as `tz "BST"`. A wrong name would otherwise show only in a notification: as a wrong time, or as a
 // failure. These are only warnings, also in the check commands, because upstream's accept such templates.
 import { unknownZone, zoneNameWarning } from '../muting/zone-names.ts'
-import type { TemplateFile } from './templates.ts'
 
 /** Within a quoted string of YAML, the quotes are escaped. */
 const call = /\btz +\\?["`]([\w+\-/]+)\\?["`]/g
@@ -9,7 +8,7 @@ const call = /\btz +\\?["`]([\w+\-/]+)\\?["`]/g
 const namesMax = 50
 
 /** One warning for each unknown name. @param file a template file, or a configuration, whose texts are templates. */
-export function templateZoneWarnings({ path, text }: TemplateFile): string[] {
+export function templateZoneWarnings({ path, text }: Readonly<{ path: string; text: string }>): string[] {
   const names = new Set(text.matchAll(call).map(([, name]) => name!))
   return [...names].slice(0, namesMax).flatMap((name) => {
     const unknown = name === 'Local' ? null : unknownZone(name)
