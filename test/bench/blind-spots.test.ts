@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { DeadRules } from '../../src/alerting/blind-spots/dead-rules.ts'
 import { SilentSenders } from '../../src/alerting/blind-spots/silent-senders.ts'
-import { JoinWatch } from '../../src/alerting/rules/selectors/join-watch.ts'
+import { joinPeriodMs, JoinWatch } from '../../src/alerting/rules/selectors/join-watch.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
@@ -97,19 +97,25 @@ it.runIf(BENCH)('checks for blind spots take at most 2 % of the CPU time', { tim
   expect(records.subjects('silent-sender').filter(({ state }) => state === 'expected')).toHaveLength(pushedTargets)
   expect(records.listed()).toEqual([])
 
-  // Both checks run once a minute. Joins are due only once in the period of the rules
-  const repeated = async ({ mock }, times: number): Promise<number> => {
+  // Both checks run once a minute. Joins are due only once in their period, here for the default flags
+  const repeated = async ({ mock }, times: number, change = (request, _) => request): Promise<number> => {
     const check = mock.contexts.at(-1)
     const request = mock.lastCall
     const cpuMs = await cpuMsOf(async () => {
-      for (let i = 0; i < times; i++) await world.run(check.check(...request))
+      for (let i = 0; i < times; i++) await world.run(check.check(...change(request, i)))
     })
     return cpuMs / times
   }
-  const sendersMs = await repeated(spies[0], repetitions)
+  const requests = vi.spyOn(server.storage.holders, 'requestAll')
+  const sendersMs = await repeated(spies[0], repetitions, ([round], i) => [
+    // Every fourth check reads all senders. Time alternates instead of passing, so that their samples stay current
+    { ...round, nowMs: round.nowMs + (i % 8 < 4 ? 240_000 : 0) },
+  ])
+  // One read for `up`, and one for `target_info`
+  expect(requests).toHaveBeenCalledTimes((repetitions / 4) * 2)
   const rulesMs = await repeated(spies[1], repetitions)
   vi.spyOn(JoinWatch.prototype, 'isDue').mockReturnValue(true)
-  const joinsMs = (await repeated(spies[1], 3)) / (spies[1].mock.lastCall[0].periodMs / 60_000)
+  const joinsMs = (await repeated(spies[1], 3)) / (joinPeriodMs(spies[1].mock.lastCall[0].periodMs, 3_600_000) / 60_000)
 
   const share = (sendersMs + rulesMs + joinsMs) / serverMs
   const parts = Object.entries({ senders: sendersMs, rules: rulesMs, joins: joinsMs, server: serverMs })

@@ -150,13 +150,21 @@ describe('a rule', { timeout: 120_000 }, () => {
       after: 'a{pod_name="x"} 1\nb{pod="x"} 1\nb{pod="y"} 1',
       says: 'the left has the labels (), and the right (pod)',
     },
+    {
+      name: 'that records a join',
+      record: true,
+      expr: 'a / b',
+      before: 'a{x="1"} 1\nb{x="1"} 1',
+      after: 'a{y="1"} 1\nb{x="1"} 1',
+      says: 'the left has the labels (instance, job, y), and the right (instance, job, x)',
+    },
     { name: 'with a fallback', expr: 'a / b or c', before: 'a{x="1"} 1\nb{x="1"} 1', after: 'a{y="1"} 1\nb{x="1"} 1' },
     { name: 'whose join never had a pair', expr: 'a / b', before: 'a{x="1"} 1\nb 1', after: 'a{y="1"} 1\nb 1' },
     { name: 'on the last Kubernetes job', expr: 'kube_job_active', before: 'kube_job_active 0', after: 'other 1' },
-  ])('$name', async ({ expr, before, after, says }) => {
+  ])('$name', async ({ expr, record, before, after, says }) => {
     const estate = estateOf()
     estate.jobs['j'] = ['h']
-    estate.rules = { Rule: expr }
+    estate.rules = { [record ? 'a:ratio' : 'Rule']: expr }
     estate.setPage('h', before)
     estate.start()
     await estate.pass(4)

@@ -3,11 +3,20 @@
 // with evidence of a repair, so it outlasts the samples that led to it.
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { Steps } from '../../core/base/steps.ts'
-import { labelsFromObject, mergeLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import {
+  labelPairs,
+  labelsFromObject,
+  labelsKey,
+  mergeLabels,
+  metricNameLabel,
+  withoutLabels,
+  type Labels,
+} from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { readExpression } from '../rules/expression.ts'
 import type { RuleGroup, RuleOptions } from '../rules/options.ts'
-import { JoinWatch, type JoinQuery } from '../rules/selectors/join-watch.ts'
+import { joinPeriodMs, JoinWatch, type JoinQuery } from '../rules/selectors/join-watch.ts'
 import { neededJoins, type Join } from '../rules/selectors/joins.ts'
 import { areSelectorsChecked } from '../rules/selectors/needs.ts'
 import type { RuleRegression } from '../rules/selectors/regression.ts'
@@ -20,7 +29,7 @@ export type CheckedRules = Readonly<{
   all: readonly RuleGroup[]
   own: readonly RuleGroup[]
   regressions: readonly RuleRegression[]
-  /** How often a selector or a join that works is checked. */
+  /** How often a selector that works is checked. */
   periodMs: number
 }>
 
@@ -35,7 +44,13 @@ export type DeadRuleDependencies = Readonly<{
   onFailure: (thrown: unknown) => void
 }>
 
-type OwnRule = Readonly<{ group: RuleGroup; rule: RuleOptions; joins: readonly JoinWatch[] }>
+type OwnRule = Readonly<{
+  group: RuleGroup
+  rule: RuleOptions
+  joins: readonly JoinWatch[]
+  /** Selects the series that only this rule records; null if there are none. */
+  output: Selector | null
+}>
 
 /** These metrics end with the last object of their kind, or with a section of the configuration. */
 const endingByDesign = new RegExp(
@@ -49,6 +64,12 @@ const endingByDesign = new RegExp(
 /** A rule keeps its id when it moves to another group, and loses it when its expression changes. */
 function ruleId({ owner = [] }: RuleGroup, { name, expr }: RuleOptions): string {
   return subjectId('dead-rule', [name, expr, ...owner])
+}
+
+const outputKey = ({ name, labels }: RuleOptions): string => labelsKey([name, ...labels])
+
+function outputOf({ name, labels }: RuleOptions): Selector {
+  return [equals(metricNameLabel, name), ...Array.from(labelPairs(labels), ([label, value]) => equals(label, value))]
 }
 
 /** @param lost labels that name what the rule has lost. */
@@ -82,15 +103,20 @@ export class DeadRules {
         records.end(record)
     }
     for (const regression of rules.regressions) await this.#report(regression).catch(onFailure)
+    const periodMs = joinPeriodMs(rules.periodMs, round.expectAfterMs)
     for (const own of this.#own.values())
-      for (const watch of own.joins) await this.#checkJoin(own, watch, round, rules.periodMs).catch(onFailure)
+      for (const watch of own.joins) await this.#checkJoin(own, watch, round, periodMs).catch(onFailure)
   }
 
   /** The joins of unchanged rules keep their state. */
   *#apply({ all, own }: CheckedRules): Steps<void> {
     const configuredIds = new Set<string>()
+    const recorders = new Map<string, number>()
     for (const group of all) {
-      for (const rule of group.rules.filter(areSelectorsChecked)) configuredIds.add(ruleId(group, rule))
+      for (const rule of group.rules.filter(areSelectorsChecked)) {
+        configuredIds.add(ruleId(group, rule))
+        if (rule.kind === 'record') recorders.set(outputKey(rule), (recorders.get(outputKey(rule)) ?? 0) + 1)
+      }
       yield
     }
 
@@ -99,7 +125,8 @@ export class DeadRules {
       for (const rule of group.rules.filter(areSelectorsChecked)) {
         const id = ruleId(group, rule)
         const joins = this.#own.get(id)?.joins ?? this.#joinsOf(rule).map((join) => new JoinWatch(join))
-        ownRules.set(id, { group, rule, joins })
+        const isSoleRecorder = rule.kind === 'record' && recorders.get(outputKey(rule)) === 1
+        ownRules.set(id, { group, rule, joins, output: isSoleRecorder ? outputOf(rule) : null })
         yield
       }
     this.#configuredIds = configuredIds
@@ -135,6 +162,9 @@ export class DeadRules {
     if (!watch.isDue(round.nowMs)) return
     const subject = deadRule(own.group, own.rule, { join: watch.join.text })
     const isKnown = isReported(records.get(subject))
+    // Evaluating a join is expensive, and a rule that records series has pairs
+    if (!isKnown && own.output !== null && (await this.#hasSeries(own.group, [own.output])))
+      return watch.skip(round.nowMs, periodMs)
     const verdict = await watch.check(queryOf(own.group), { ...round, periodMs, isKnown })
 
     if (verdict.kind === 'paired') records.end(subject)
@@ -142,7 +172,11 @@ export class DeadRules {
   }
 }
 
-function reportOf({ group, rule }: Omit<OwnRule, 'joins'>, cause: string, repairedBy: readonly Selector[]): Report {
+function reportOf(
+  { group, rule }: Pick<OwnRule, 'group' | 'rule'>,
+  cause: string,
+  repairedBy: readonly Selector[],
+): Report {
   return {
     subject: rule.name,
     message: `The rule ${rule.name} can have no result. ${cause} Correct the rule, or dismiss this entry.`,

@@ -41,6 +41,9 @@ const aheadMs = 3_600_000
 /** A sender whose last sample is older, not counting downtimes, was judged long ago. */
 const searchedMs = 86_400_000
 const instancesPerRead = 200
+/** Reading all senders takes most of the time. The checks in between only look for silent ones that have returned. */
+const readAllLookbacks = 0.75
+const allSenders = senderMetrics.map((name) => [equals(metricNameLabel, name)])
 /** The last sample of a sender that works off a backlog changes between checks. */
 const confirmingChecks = 2
 /** How long the old and the new pod may run side by side, in lookbacks. */
@@ -52,6 +55,8 @@ export class SilentSenders {
   #suspects = new Map<string, Suspect>()
   /** Targets that have recently ended on purpose. Their successors do not stand in for a silent target. */
   #retired: Predecessor[] = []
+  /** When all senders were last read. */
+  #readAllMs = -Infinity
 
   constructor(deps: SenderDependencies) {
     this.#deps = deps
@@ -82,16 +87,22 @@ export class SilentSenders {
 
     // A sender that is first seen during the read is not part of its result
     const known = records.subjects('silent-sender')
-    const alive = await this.#notePresent(round)
+    if (suspects.size === 0 && Math.abs(round.nowMs - this.#readAllMs) < readAllLookbacks * round.lookbackMs) {
+      const silent = known.filter(({ state }) => state === 'open').slice(0, instancesPerRead)
+      if (silent.length > 0) await this.#notePresent([...selectorsOf(silent)], round)
+      return
+    }
+    const alive = await this.#notePresent(allSenders, round)
+    this.#readAllMs = round.nowMs
     if (!round.isSteady) return
 
-    const missing = known.filter((record) => !alive.has(record.id) && records.get(record) === record)
-    for (const record of missing) if (record.state === 'new') this.#retire(record, round.nowMs, round)
-    const expected = missing.filter(({ state }) => state === 'expected')
-    const lastSamples = await this.#lastSamples(expected, round)
-    for (const record of expected) {
+    const missing = known.filter((record) => !isReported(record) && !alive.has(record.id))
+    const lastSamples = await this.#lastSamples(missing, round)
+    for (const record of missing) {
+      // Another node may have changed it meanwhile
+      if (records.get(record) !== record) continue
       const last = lastSamples.get(record.id)
-      if (last === undefined || last.isMarker) {
+      if (last === undefined || last.isMarker || !isExpected(record, last.timeMs, round)) {
         this.#retire(record, last?.timeMs ?? round.nowMs, round)
         continue
       }
@@ -105,7 +116,8 @@ export class SilentSenders {
   }
 
   /** Updates the records of the senders that have a current sample, and returns their ids. */
-  async #notePresent({ nowMs, lookbackMs, expectAfterMs }: Round): Promise<Set<string>> {
+  async #notePresent(selectors: readonly Selector[], round: Round): Promise<Set<string>> {
+    const { nowMs, lookbackMs } = round
     const { records, latest, tenantLabel } = this.#deps
     const alive = new Set<string>()
     const note = ({ labels, timeMs }: InstantSample): void => {
@@ -114,12 +126,12 @@ export class SilentSenders {
       if (!sender || !record) return
       alive.add(sender.id)
       if (record.state === 'ended') records.set(sender, { state: 'new' })
-      else if (isReported(record) || (record.state === 'new' && timeMs - record.firstSeenMs >= expectAfterMs))
+      else if (isReported(record) || (record.state === 'new' && isExpected(record, timeMs, round)))
         records.set(sender, { state: 'expected' })
     }
 
-    for (const name of senderMetrics) {
-      const matchers = [[equals(metricNameLabel, name)]]
+    for (const selector of selectors) {
+      const matchers = [selector]
       for (const sample of await latest({ matchers, startMs: nowMs - lookbackMs, endMs: nowMs + aheadMs, limit: 0 }))
         note(sample)
     }
@@ -168,6 +180,10 @@ export class SilentSenders {
     for (const ofJob of Map.groupBy(silent, ({ record }) => labelValue(record.labels, 'job')).values())
       for (const suspect of ofJob) records.open(suspect.record, reportOf(suspect, ofJob.length === 1), round.nowMs)
   }
+}
+
+function isExpected({ state, firstSeenMs }: SubjectRecord, lastMs: number, { expectAfterMs }: Round): boolean {
+  return state === 'expected' || lastMs - firstSeenMs >= expectAfterMs
 }
 
 function predecessorOf({ labels, firstSeenMs }: SubjectRecord, lastMs: number, round: Round): Predecessor {

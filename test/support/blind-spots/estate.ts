@@ -30,7 +30,7 @@ export class Estate {
   readonly options: EstateOptions
   /** By job: the hosts that its service discovery returns. A new job needs `reload`, as do the next two. */
   readonly jobs: Record<string, string[]> = {}
-  /** Expressions by the name of their alert. */
+  /** Expressions by the name of their rule. A name with a colon is recorded. */
   rules: Record<string, string> = {}
   exempt: string[] = []
   /** For each notification with firing alerts, their summaries. */
@@ -104,7 +104,12 @@ export class Estate {
 
     const { groups } = parse(blindSpotRuleFile)
     Object.assign(groups[0].rules[0], { for: `${lookbackMs}ms`, keep_firing_for: `${2 * lookbackMs}ms` })
-    groups.push(...Object.entries(this.rules).map(([alert, expr]) => ({ name: alert, rules: [{ alert, expr }] })))
+    groups.push(
+      ...Object.entries(this.rules).map(([name, expr]) => ({
+        name,
+        rules: [{ [name.includes(':') ? 'record' : 'alert']: name, expr }],
+      })),
+    )
 
     const files = { '/prometheus.yml': JSON.stringify(main), '/rules.yml': JSON.stringify({ groups }) }
     const flags = [

@@ -26,12 +26,18 @@ type Past = 'never' | 'partly' | 'fully'
 
 /** How far back the last pair is searched. It covers a server that was down for a weekend. */
 const searchedMs = 4 * 86_400_000
+const periodMsMax = 1_800_000
 const precisionMs = 1_000
 const steadinessProbes = 4
 const unknown: JoinVerdict = { kind: 'unknown' }
 
 const namesOf = (keys: readonly Labels[]): Set<string> =>
   new Set(keys.map((labels) => Array.from(labelPairs(labels), ([name]) => name).join(', ')))
+
+/** The time between the checks of a join. They evaluate it, so they are rarer than those of selectors by default. */
+export function joinPeriodMs(selectorPeriodMs: number, expectAfterMs: number): number {
+  return Math.min(Math.max(selectorPeriodMs, expectAfterMs / 2), periodMsMax)
+}
 
 export class JoinWatch {
   readonly join: Join
@@ -49,15 +55,26 @@ export class JoinWatch {
     return Math.abs(nowMs - this.#checked.atMs) >= this.#checked.waitMs
   }
 
+  /** Takes the place of a check, if the join is known to have pairs. */
+  skip(nowMs: number, periodMs: number): void {
+    this.#unpaired = null
+    this.#checked = { atMs: nowMs, waitMs: periodMs }
+  }
+
   async check(query: JoinQuery, check: JoinCheck): Promise<JoinVerdict> {
     const { nowMs, lookbackMs, periodMs, isKnown } = check
     const before = this.#unpaired
     this.#unpaired = null
     this.#checked = { atMs: nowMs, waitMs: periodMs }
     if (await this.#isPaired(query, nowMs)) return { kind: 'paired' }
-    if (isKnown) return unknown
-    const keys = await this.#keys(query, nowMs)
-    if (keys.some(({ length }) => length === 0)) return unknown
+    if (isKnown) {
+      // Somebody is probably repairing it
+      this.#checked = { atMs: nowMs, waitMs: Math.min(lookbackMs, periodMs) }
+      return unknown
+    }
+    const left = await query(this.join.keysQueries[0], nowMs)
+    const right = left.length === 0 ? [] : await query(this.join.keysQueries[1], nowMs)
+    if (right.length === 0) return unknown
 
     // During a rollout, one side may change some scrapes before the other
     const unpaired = (this.#unpaired = before ?? { sinceMs: nowMs, past: null })
@@ -66,7 +83,9 @@ export class JoinWatch {
       return unknown
     }
     unpaired.past ??= await this.#past(query, unpaired.sinceMs, check)
-    return this.#verdict(keys, unpaired.past)
+    const verdict = this.#verdict([left, right], unpaired.past)
+    if (verdict.kind === 'broken') this.#checked = { atMs: nowMs, waitMs: Math.min(lookbackMs, periodMs) }
+    return verdict
   }
 
   #verdict([left, right]: Keys, past: Past): JoinVerdict {
