@@ -1,5 +1,5 @@
-// Says in notices and in the log what retention rules will remove after a delay, what holds them up, and which look like
-// mistakes. The figures are those of the page Storage.
+// Says in notices and in the log what retention rules will remove after a delay, what holds them up, and which look
+// like mistakes. The figures are those of the page Storage.
 import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { RetentionArrival } from '../../../protocols/http/retention-rules.ts'
 import type { StorageData } from '../../../protocols/http/storage-responses.ts'

@@ -1,5 +1,5 @@
-// Applies retention rules (--storage.retention.file) on one node: decides whether they may act, counts the delays of new
-// rules and of blocks that have arrived, and gives the storage workers their cutoffs.
+// Applies retention rules (--storage.retention.file) on one node: decides whether they may act, counts the delays of
+// new rules and of blocks that have arrived, and gives the storage workers their cutoffs.
 // docs/internals/retention-rules.md has the whole mechanism.
 //
 //   all members have the rules ─▶ their delay has passed ─▶ the clock is trusted ─▶ cutoffs ─▶ block-expiry.ts
@@ -214,7 +214,9 @@ export class RuleRetention {
     return true
   }
 
-  /** An operator who has deleted or corrected the file wants no removal, even if the reload has failed or is forgotten. */
+  /**
+   * An operator who has deleted or corrected the file wants no removal, even if the reload has failed or is forgotten.
+   */
   #ownFileProblem(): string | null {
     const { readRules } = this.#deps
     const loaded = this.#settings.retentionRules

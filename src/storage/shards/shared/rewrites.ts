@@ -1,5 +1,5 @@
-// What the main thread and the storage workers say about rewrites: a block is replaced by a dense one, or by one without
-// the samples that retention rules no longer keep.
+// What the main thread and the storage workers say about rewrites: a block is replaced by a dense one, or by one
+// without the samples that retention rules no longer keep.
 import type { BlockSize } from './worker-protocol.ts'
 
 export type RewriteKind = 'dense' | 'expiry'

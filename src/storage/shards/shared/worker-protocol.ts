@@ -104,7 +104,9 @@ export type BlockOptions = Readonly<{
   ruleTimesMs?: readonly number[]
   /** What retention rules remove. Default: null, which means that they do not act. */
   cutoffs?: Cutoffs | null
-  /** For the workers that only read foreign blocks: those that do not wait for the delay of the rules. Default: none. */
+  /**
+   * For the workers that only read foreign blocks: those that do not wait for the delay of the rules. Default: none.
+   */
   settledForeignBlocks?: readonly string[]
 }>
 

@@ -22,8 +22,8 @@ export type BlockArrivalsDependencies = Readonly<{
 }>
 
 /**
- * Blocks that arrive within this share of the delay wait together, and can be merged. Without an end, a backfill that is
- * repeated every day would keep its first samples for ever.
+ * Blocks that arrive within this share of the delay wait together, and can be merged. Without an end, a backfill that
+ * is repeated every day would keep its first samples for ever.
  */
 const openShare = 0.1
 
@@ -106,7 +106,9 @@ export class BlockArrivals {
     )
   }
 
-  /** A block that is copied back from a snapshot then counts as new. The caller saves the manifest, or a reload does. */
+  /**
+   * A block that is copied back from a snapshot then counts as new. The caller saves the manifest, or a reload does.
+   */
   removed(meta: BlockMeta): void {
     const { manifests } = this.#deps
     const knownBlocks = manifests.of(shardOf(meta)).knownBlocks?.filter((ulid) => ulid !== meta.ulid)
