@@ -1,5 +1,5 @@
-// The default range of a page on a server that has only just begun to collect samples. In a range of an hour, its graphs
-// would be slivers at the right edge.
+// The default range of a page on a server that has only just begun to collect samples. In a range of an hour, its
+// graphs would be slivers at the right edge.
 import { useEffect, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useAddress } from '../navigation/address.ts'
