@@ -40,6 +40,8 @@ export const senderLimits = { recordsMax: 100_000, labelCharsMax: 2_000 } as con
 const aheadMs = 3_600_000
 /** A sender whose last sample is older, not counting downtimes, was judged long ago. */
 const searchedMs = 86_400_000
+const backlogShareOfDowntime = 1 / 4
+const backlogMsMax = searchedMs / 2
 const instancesPerRead = 200
 /** Reading all senders takes most of the time. The checks in between only look for silent ones that have returned. */
 const readAllLookbacks = 0.75
@@ -106,6 +108,7 @@ export class SilentSenders {
         this.#retire(record, last?.timeMs ?? round.nowMs, round)
         continue
       }
+      if (this.#mayHaveBacklog(last.timeMs, round.nowMs)) continue
       const before = suspects.get(record.id)
       const checks = before?.lastMs === last.timeMs ? before.checks + 1 : 0
       this.#suspects.set(record.id, { record, lastMs: last.timeMs, checks })
@@ -151,6 +154,15 @@ export class SilentSenders {
         if (id !== undefined && sample.timeMs > (newest.get(id)?.timeMs ?? -Infinity)) newest.set(id, sample)
       }
     return newest
+  }
+
+  /**
+   * After a long downtime, the storage refuses the oldest part of a backlog as too old. The sender's last sample then
+   * stays the same while it catches up, so it gets time in proportion to the downtime.
+   */
+  #mayHaveBacklog(lastMs: number, nowMs: number): boolean {
+    const downMs = this.#deps.downMs(lastMs, nowMs)
+    return nowMs - lastMs - downMs < Math.min(downMs * backlogShareOfDowntime, backlogMsMax)
   }
 
   #retire(record: SubjectRecord, lastMs: number, round: Round): void {
