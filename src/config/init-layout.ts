@@ -10,5 +10,7 @@ export const targetDirectories = { machines: 'targets/machines', sites: 'targets
 
 /** A node writes its name to this file in each target directory, once it shares the directory with its hive. */
 export const sharedMarker = '.shared'
+/** Beside `sharedMarker`: the node's former names, one on each line, which older target files still have. */
+export const formerNamesMarker = '.former-names'
 /** In a shared directory, `promhive remove` appends this to the name of a file. */
 export const removedSuffix = '.removed'

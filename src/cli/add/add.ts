@@ -61,7 +61,7 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
     // Another node's target is no duplicate. Up to release 0.9, only the name of an exporter said whose it is
     const isOfOtherNode = (other: ListedTarget): boolean => {
       if (nodeName === null) return false
-      if (other.node !== null) return other.node !== nodeName
+      if (other.node !== null) return !files.isOwnNode(other.node)
       return kind === 'machines' && files.isAdded(other) && ![instance, other.address].includes(other.instance)
     }
     const existing = listed
@@ -194,16 +194,23 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
   // In a hive, several nodes may have a target at a loopback address. That address stands for this node's target, and
   // otherwise for one that has no name of its own
   const nodeName = argument !== null && isLoopbackUrl(argument.url.href) ? files.nodeName : null
-  const hasOwnTarget = listed.some((target) => isMatching(target) && target.node === nodeName)
+  const onAllNodes = listed.filter(isMatching)
+  const hasOwnTarget = onAllNodes.some(({ node }) => files.isOwnNode(node))
   const isOfThisNode = ({ address, instance, node }: ListedTarget): boolean => {
     if (nodeName === null) return true
-    if (node !== null) return node === nodeName || (instance === address && !hasOwnTarget)
+    if (node !== null) return files.isOwnNode(node) || (instance === address && !hasOwnTarget)
     return argument?.kind === 'site' || instance === address || instance.startsWith(`${nodeName}:`)
   }
 
-  const matching = listed.filter(isMatching).filter(isOfThisNode)
-  if (matching.length === 0)
+  if (onAllNodes.length === 0)
     throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
+
+  const matching = onAllNodes.filter(isOfThisNode)
+  if (matching.length === 0)
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `cannot remove ${text}: ${nodeName} has no such target. To remove that of another node, give its name: ${onAllNodes.map(({ instance }) => instance).join(', ')}`,
+    )
 
   // Whole files are removed, so each must come from `promhive add` and have no other targets
   const unremovable = matching.find(

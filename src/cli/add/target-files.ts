@@ -22,7 +22,7 @@ import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
-import { removedSuffix, sharedMarker, targetDirectories } from '../../config/init-layout.ts'
+import { formerNamesMarker, removedSuffix, sharedMarker, targetDirectories } from '../../config/init-layout.ts'
 import { loadConfig, type LoadResult } from '../../config/prometheus-config.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { parseTargetGroups } from '../../ingest/discovery/target-file.ts'
@@ -185,9 +185,19 @@ export class TargetFiles {
     return this.#sharingNode ?? externalNodeName(this.#directory, this.#io)
   }
 
+  /** Whether a value of `__promhive_node__` means the node that reads this directory, which may have been renamed. */
+  isOwnNode(name: string | null): boolean {
+    if (name === null) return false
+    return name === this.nodeName || (this.#readMarker(formerNamesMarker)?.split('\n').includes(name) ?? false)
+  }
+
   /** The name of the node that shares these targets with its hive; null if they are not shared. */
   get #sharingNode(): string | null {
-    const marker = join(this.#directory, targetDirectories.machines, sharedMarker)
+    return this.#readMarker(sharedMarker)
+  }
+
+  #readMarker(name: string): string | null {
+    const marker = join(this.#directory, targetDirectories.machines, name)
     const file = unlessAbsent(() => openSync(marker, constants.O_RDONLY | constants.O_NOFOLLOW))
     if (file === null) return null
 

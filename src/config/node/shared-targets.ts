@@ -7,7 +7,7 @@ import { lstatSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, w
 import { basename, dirname, join } from 'node:path'
 import type { TargetFile } from '../../../protocols/bus/member-messages.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
-import { removedSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
+import { formerNamesMarker, removedSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
 
 const fileBytesMax = 1 << 20
@@ -33,11 +33,11 @@ export class SharedTargets {
     this.#root = root
   }
 
-  /** Tells `promhive add` and `promhive remove` that the directories are shared. */
-  mark(nodeName: string): void {
+  /** Tells `promhive add` and `promhive remove` that the directories are shared, and by which node. */
+  mark(nodeName: string, formerNames: readonly string[] = []): void {
     for (const directory of this.#directories) {
-      const path = join(this.#root, directory, sharedMarker)
-      if (unlessAbsent(() => readFileSync(path, 'utf8')) !== nodeName) replace(path, Buffer.from(nodeName))
+      updateMarker(join(this.#root, directory, formerNamesMarker), formerNames.join('\n'))
+      updateMarker(join(this.#root, directory, sharedMarker), nodeName)
     }
   }
 
@@ -90,6 +90,12 @@ export class SharedTargets {
     const modifiedMs = Math.round(stat.mtimeMs)
     return { path, modifiedMs, base64: isRemoved ? null : readFileSync(join(this.#root, path), 'base64') }
   }
+}
+
+/** A missing file counts as empty. */
+function updateMarker(path: string, text: string): void {
+  const present = unlessAbsent(() => readFileSync(path, 'utf8')) ?? ''
+  if (present !== text) replace(path, Buffer.from(text))
 }
 
 /** Writes atomically, so that discovery never sees a part of the file. */

@@ -5,7 +5,8 @@ import { hostname } from 'node:os'
 import { expect, it, onTestFinished } from 'vitest'
 import { add, remove } from '../../../src/cli/add/add.ts'
 import { TargetFiles } from '../../../src/cli/add/target-files.ts'
-import { sharedMarker, targetDirectories } from '../../../src/config/init-layout.ts'
+import { targetDirectories } from '../../../src/config/init-layout.ts'
+import { SharedTargets } from '../../../src/config/node/shared-targets.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
 async function setUp() {
@@ -26,7 +27,7 @@ async function setUp() {
   return {
     address,
     setFlags: (flags) => writeFileSync(`${home.path}/promhive.flags`, flags.join('\n')),
-    becomeNode: (name) => writeFileSync(`${home.path}/${targetDirectories.machines}/${sharedMarker}`, name),
+    becomeNode: (name, formerNames = []) => new SharedTargets(home.path).mark(name, formerNames),
     add: (text, flags) => add(text, { directory: home.path, ports: [], force: true, ...flags }, io),
     remove: (text) => remove(text, home.path, io),
     nodes: () => new TargetFiles(home.path, io).list().map(({ node }) => node),
@@ -47,6 +48,21 @@ it.each([
 
   remove(prefix + address)
   expect(nodes()).toEqual(['first'])
+})
+
+it('a renamed node finds the target that it has added under its former name', async () => {
+  const { address, becomeNode, add, remove, nodes } = await setUp()
+  becomeNode('old')
+  await add(address, {})
+
+  becomeNode('other')
+  expect(() => remove(address)).toThrow('To remove that of another node, give its name: old:')
+
+  becomeNode('new', ['older', 'old'])
+  await add(address, {})
+  expect(nodes()).toEqual(['old'])
+  remove(address)
+  expect(nodes()).toEqual([])
 })
 
 it.each([

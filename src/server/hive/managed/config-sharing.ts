@@ -5,8 +5,12 @@
 // directory, for `promhive join` and `promhive cluster pull`.
 import { hash } from 'node:crypto'
 import { dirname, resolve } from 'node:path'
+import type { Membership } from '../../../../actors/membership/membership.ts'
 import type { PeerClient, PeerListener, SharedFiles } from '../../../../cluster/generations/ports.ts'
+import { nodeNamed } from '../../../../cluster/placement/local-targets.ts'
+import { nodeOf } from '../../../../protocols/bus/cluster-table.ts'
 import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
+import { currentNodes } from '../../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { ifUsable } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
@@ -45,8 +49,8 @@ export function routeDigests(content: Uint8Array, expandsEnv: boolean): RouteDig
 export class ConfigSharing implements SharedFiles {
   /** The main file of the configuration, and those with its jobs and rules. */
   loadedFiles: readonly string[] = []
-  /** This node's name in the table, which may differ from the one in its flags. Null until it has joined. */
-  memberName: string | null = null
+  /** Null until this node has joined. Its name in the table may differ from the one in its flags. */
+  membership: Pick<Membership, 'number' | 'table'> | null = null
   readonly #deps: Dependencies
   readonly #targets: SharedTargets
   #routes: RouteDigests = { routesDigest: '' }
@@ -86,8 +90,7 @@ export class ConfigSharing implements SharedFiles {
 
     // Marks the target directories as shared. That fails if they are read-only, which does no harm while all nodes have
     // the same files
-    const { memberName } = this
-    if (memberName !== null) ifUsable(() => this.#targets.mark(memberName))
+    ifUsable(() => this.#mark())
 
     for (const contact of others) {
       const digest = greetingOf(contact.node)?.targetsDigest ?? ''
@@ -100,5 +103,17 @@ export class ConfigSharing implements SharedFiles {
           `Another node has ${base64 === null ? 'removed' : 'written'} a file of targets`,
         )
     }
+  }
+
+  #mark(): void {
+    if (this.membership === null) return
+    const { table, number } = this.membership
+    const node = nodeOf(table, number)
+    if (node === undefined) return
+
+    // Another node may have taken a former name, and with it the targets that have this name in their label
+    const members = currentNodes(table)
+    const formerNames = node.formerNames?.filter((name) => nodeNamed(members, name) === node)
+    this.#targets.mark(node.name, formerNames)
   }
 }

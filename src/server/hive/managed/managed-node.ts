@@ -179,9 +179,9 @@ export class ManagedNode {
     const { settings, sharing } = this.#parts
     const { table, number } = this.#membership!
     sharing.loadedFiles = [...loaded.checksums.keys()]
+    sharing.membership = this.#membership
 
     const name = nodeOf(table, number)?.name ?? this.name
-    sharing.memberName = name
     const adapted = withOwnMachine(loaded, name)
     return settings.flags['cluster.self-monitoring'] ? withSelfMonitoring(adapted, name, settings) : adapted
   }
