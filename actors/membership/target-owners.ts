@@ -1,6 +1,6 @@
 // Carries the machines of local targets through a backup. The nodes of a restored hive get new numbers, so the backup
 // has their names. The founder copies these into the table, and each node takes its records from there when it joins.
-// Until then, nobody scrapes its targets.
+// Until then, nobody scrapes its targets. A single server keeps the file for a day, in case it founds that hive.
 //
 //   ‹backup or restored data›/target-owners/nodes.json   {nodes, check}; the oldest member comes first
 import { withRecords } from '../../cluster/placement/local-records.ts'
@@ -11,6 +11,7 @@ import {
   type ClusterTable,
   type NamedOwner,
 } from '../../protocols/bus/cluster-table.ts'
+import { targetOwnersFile } from '../../protocols/http/backup-responses.ts'
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { list, object } from '../../src/core/base/shape.ts'
 import { machineOf } from '../../src/core/model/net/url.ts'
@@ -22,6 +23,8 @@ type OwnersFile = Readonly<{ nodes: readonly NamedOwner[] }>
 
 const format: StateFormat<OwnersFile> = { shape: object({ nodes: list(namedOwnerShape) }) }
 
+const keptBySingleServerMs = 86_400_000
+
 export function writeTargetOwners(disk: Disk, path: string, table: ClusterTable): void {
   disk.makeDirectory(directoryOf(path))
   writeState(disk, path, format, { nodes: namedOwnersOf(table) })
@@ -30,6 +33,17 @@ export function writeTargetOwners(disk: Disk, path: string, table: ClusterTable)
 /** Returns null if the file is missing, and the problem if it is damaged. */
 export function readTargetOwners(disk: Disk, path: string): OwnersFile | string | null {
   return readState(disk, path, format)
+}
+
+/**
+ * For a single server, which scrapes all local targets itself. If it founded a hive much later, that would wait for
+ * machines that are long gone, and record healthy targets as down. Returns whether it has removed the file.
+ */
+export function expireTargetOwners(disk: Disk, dataDirectory: string, nowMs: number): boolean {
+  const path = `${dataDirectory}/${targetOwnersFile}`
+  const isExpired = disk.exists(path) && nowMs - disk.stat(path).modifiedMs >= keptBySingleServerMs
+  if (isExpired) disk.remove(directoryOf(path))
+  return isExpired
 }
 
 function namedOwnersOf(table: ClusterTable): NamedOwner[] {

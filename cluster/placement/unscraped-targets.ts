@@ -3,7 +3,7 @@
 import { shellWord } from '../../src/core/base/escapes.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { quote } from '../../src/core/model/labels.ts'
-import { isMember, machineOfTarget, type TargetMachine } from './local-targets.ts'
+import { isMember, machineOfTarget, nodeNamed, type TargetMachine } from './local-targets.ts'
 import { lacks } from './node-facts.ts'
 import { nodeLabelName, type WorkItem } from './work-item.ts'
 import { isPinned, type Assignment } from './work-owner.ts'
@@ -52,7 +52,11 @@ function explainLacking(machine: TargetMachine, ownName: string): Explanation {
   }
 }
 
-function explainAbsent(machine: TargetMachine, instance: string, { nodes }: Assignment): Explanation {
+function explainAbsent(
+  machine: TargetMachine,
+  instance: string,
+  { nodes, awaitedOwners = [] }: Assignment,
+): Explanation {
   const isDrained = machine.nodes.length > 0
   const reason = `${describeMachine(machine)}, which ${isDrained ? 'was drained' : 'is no node of this hive'}`
 
@@ -65,9 +69,11 @@ function explainAbsent(machine: TargetMachine, instance: string, { nodes }: Assi
   }
 
   const names = nodes.filter(isMember).map(({ name }) => name)
+  const awaited = nodeNamed(awaitedOwners, machine.name)
+  const opening = awaited === undefined ? 'Set' : `Let ${awaited.name} join, set`
   return {
     reason,
-    advice: `Set its label ${nodeLabelName} to a member (${names.join(', ')}), or remove it, with promhive remove if it was added`,
+    advice: `${opening} its label ${nodeLabelName} to a member (${names.join(', ')}), or remove it, with promhive remove if it was added`,
   }
 }
 

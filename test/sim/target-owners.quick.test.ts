@@ -1,6 +1,7 @@
 // A node keeps its local targets when its name changes, and when its hive is restored from a backup.
 import { expect, it } from 'vitest'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
+import { expireTargetOwners } from '../../actors/membership/target-owners.ts'
 import { targetItem } from '../../cluster/placement/work-item.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
 import { mergeState } from '../../src/cli/tool/backup-state.ts'
@@ -55,7 +56,7 @@ function newHive(disk) {
         .map(([machine]) => machine)
         .join(),
     )
-  return { start, run, scrapers }
+  return { disk, start, run, scrapers }
 }
 
 /** Backs up a hive whose node b has been renamed to b2, and restores it into the data directory of this machine. */
@@ -87,6 +88,23 @@ it.each([
 
   await start('y', second)
   expect([scrapers(), node.unscrapedTargets, node.table.awaitedOwners]).toEqual([together, [], undefined])
+})
+
+it.each([
+  { hours: 23, alone: ['x', '', ''] },
+  { hours: 24, alone: ['x', 'x', ''] },
+])('a single server that founds a hive $hours hours after the restore scrapes $alone', async ({ hours, alone }) => {
+  const { disk, start, scrapers } = await restoredOn('x')
+  const restoredMs = disk.stat('/x/target-owners/nodes.json').modifiedMs
+  expireTargetOwners(disk, '/x', restoredMs + hours * 3_600_000)
+  await start('x', 'a')
+  expect(scrapers()).toEqual(alone)
+})
+
+it('a restored hive advises to let the node in a label join', async () => {
+  const { start } = await restoredOn('x')
+  const node = await start('x', 'a')
+  expect(node.unscrapedTargets.find(({ job }) => job === 'labelled').advice).toMatch(/^Let b2 join, /)
 })
 
 it('an assignment in a restored hive wins over the backup', async () => {

@@ -8,6 +8,7 @@
 // effective configuration is that of the files, plus Kubernetes resources and saved rule groups. Documents are the
 // dashboards, rule groups and routes that users save through the API. The history is the samples in a bucket.
 import { hostname } from 'node:os'
+import { expireTargetOwners } from '../../../actors/membership/target-owners.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -67,6 +68,7 @@ import {
   openHistoryIfConfigured,
 } from './startup/storage-users.ts'
 
+const checkTargetOwnersEveryMs = 600_000
 const learnPausesEveryMs = 60_000
 const maintainDocumentsEveryMs = 60_000
 const checkScopeLabelEveryMs = 2_000
@@ -292,11 +294,18 @@ export class Server {
       // A node that was partitioned has missed orders to pause targets and rule groups
       this.#tasks.every(learnPausesEveryMs, () => roles.learnPauses())
     }
+    if (this.#deps.member === null) this.#tasks.every(checkTargetOwnersEveryMs, async () => this.#expireTargetOwners())
     if (!this.#settings.isAgent) this.#tasks.every(collectUseEveryMs, () => useRecorder.maintain())
     if (this.#otlp !== null) this.#tasks.every(refusedRetryMs, async () => this.#otlp?.sweep())
     this.#tasks.every(flags['storage.tsdb.block-reload-interval'], () => this.#maintain(storage))
     if (flags['config.auto-reload'] || features.has('auto-reload-config'))
       this.#tasks.every(flags['config.auto-reload-interval'], this.#configuration.reloaderOfChanges())
+  }
+
+  #expireTargetOwners(): void {
+    const { outside, clock } = this.#shared
+    if (expireTargetOwners(outside.disk, this.#settings.dataDirectory, clock.nowMs()))
+      this.#logger.info({}, 'If this restored server founds a hive, targets on loopback will stay on its machine')
   }
 
   async #maintain(storage: Storage): Promise<void> {
