@@ -61,7 +61,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       repeatable: true,
       signal,
     })
-    return new ReceiverResponse(status, headers, reply)
+    return new ReceiverResponse(post.url, status, headers, reply)
   } catch (thrown) {
     const why = messageOf(thrown)
       .replaceAll(post.url, '<redacted>')
@@ -75,7 +75,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
         reason: 'other',
         unsure: status < 300,
       })
-      return new ReceiverResponse(status, {}, failure)
+      return new ReceiverResponse(post.url, status, {}, failure)
     }
     const isUnsure = !isUnsent(thrown)
     if (signal.aborted) throw new SendFailure(why, { retry: true, reason: 'contextCanceled', unsure: isUnsure })

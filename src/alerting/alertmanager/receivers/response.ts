@@ -10,9 +10,11 @@ const lenient = new TextDecoder()
 export class ReceiverResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
+  readonly #url: string
   readonly #body: Uint8Array | SendFailure
 
-  constructor(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | SendFailure) {
+  constructor(url: string, status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | SendFailure) {
+    this.#url = url
     this.status = status
     this.headers = headers
     this.#body = body
@@ -24,9 +26,13 @@ export class ReceiverResponse {
     return lenient.decode(this.#body)
   }
 
-  /** The body of a refusal, as far as it arrived. */
+  /** The body of a refusal, as far as it arrived. Error pages often quote the path and query, which may be secret. */
   get errorBody(): string {
-    return this.#body instanceof SendFailure ? '' : this.text
+    if (this.#body instanceof SendFailure) return ''
+    const { pathname = '', search = '' } = URL.parse(this.#url) ?? {}
+    return [pathname + search, pathname, search]
+      .filter((part) => part.length > 1)
+      .reduce((text, secret) => text.replaceAll(secret, '<redacted>'), this.text)
   }
 }
 
