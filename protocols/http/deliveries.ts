@@ -6,6 +6,8 @@ export const receiverTestPath = 'api/promhive/receivers/test'
 /** Tests a receiver of the caller's saved configuration. */
 export const savedReceiverTestPath = 'api/promhive/config/test'
 
+export const receiverFailingMetricName = 'promhive_alertmanager_receiver_failing'
+
 export type IntegrationDeliveriesResponse = Readonly<{
   receiver: string
   /** Such as `slack[0]`. */

@@ -181,8 +181,12 @@ it('the heartbeat stops with the receiver, a stale push pages, and a failing rec
   /** The input, an alert, and whether it fires at some minutes. */
   const expectations = [
     [{}, 'Watchdog', { 1: true }],
-    [{ [failing('team', 'slack[0]')]: '0 1 1 0' }, 'Watchdog', { 0: true, 2: false, 3: true }],
-    [{ [failing('team', 'slack[0]')]: '1 1', [failing('team', 'email[0]')]: '0 1' }, 'Watchdog', { 0: true, 1: false }],
+    [{ [failing('team', 'slack[0]')]: '0 1+0x11 0' }, 'Watchdog', { 9: true, 11: false, 13: true }],
+    [
+      { [failing('team', 'slack[0]')]: '1+0x12', [failing('team', 'email[0]')]: '0 0 1+0x10' },
+      'Watchdog',
+      { 10: true, 12: false },
+    ],
     [{ [failing('heartbeat', 'webhook[0]')]: '1 1' }, 'Watchdog', { 1: true }],
     [{ 'push_time_seconds{job="backup"}': '-89700+0x10' }, 'PushIsStale', { 4: false, 6: true }],
     [{ [failures]: '0+1x30' }, 'NotificationsFailing', { 25: true }],

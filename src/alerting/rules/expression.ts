@@ -1,3 +1,4 @@
+import { receiverFailingMetricName } from '../../../protocols/http/deliveries.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Expr, PromqlFeatures, VectorSelector } from '../../promql/ast.ts'
 import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
@@ -17,6 +18,15 @@ export function readExpression(text: string, features: PromqlFeatures): Expressi
       { text },
     )
   return { expr, text: printExpr(expr, features.printsUnquotedNames) }
+}
+
+/**
+ * Whether an alerting rule with this expression shows that alerting works. It reads no series, like `vector(1)`, or
+ * only stops while a receiver is failing, like the one of `promhive init`.
+ */
+export function isHeartbeat(expr: Expr): boolean {
+  if (expr.kind !== 'binary' || expr.op !== 'unless') return selectorsOf(expr).length === 0
+  return isHeartbeat(expr.left) && selectorsOf(expr.right).every(({ name }) => name === receiverFailingMetricName)
 }
 
 /** All selectors below a node, in the order of the text. */

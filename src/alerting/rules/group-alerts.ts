@@ -2,8 +2,8 @@
 // group.ts runs the queries and writes the samples.
 //
 // A slot is the scheduled time of an evaluation. A record is a rule's stored state (group-records.ts). An alert is
-// unknown if a result can neither confirm nor end it, and then keeps its state. A heartbeat is a rule that reads no
-// series, such as `vector(1)`, and shows that alerting works. The environment has `isMoving` only in a hive.
+// unknown if a result can neither confirm nor end it, and then keeps its state. A heartbeat is a rule such as
+// `vector(1)`, which shows that alerting works. The environment has `isMoving` only in a hive.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { pathOf } from '../../core/base/url-path.ts'
@@ -109,8 +109,8 @@ export class GroupAlerts {
     if (problem !== null) return problem
     if (!rule.isHeartbeat || isMoving === undefined) return null
 
-    // A heartbeat must not hide that other alerts cannot fire. Its own query reads no shard, so a selection in each
-    // slot tests whether all shards respond. The selected samples do not matter
+    // A heartbeat must not hide that other alerts cannot fire. Its own query may read no shard, so a selection in
+    // each slot tests whether all shards respond. The selected samples do not matter
     if (this.#probe?.slotMs !== slotMs) {
       const selection = selectLast(writtenMatchers(rule, 'ALERTS'), slotMs, slotMs, this.#group.signal)
       this.#probe = { slotMs, canRead: await selection.then(({ lacks }) => lacks === undefined).catch(() => false) }

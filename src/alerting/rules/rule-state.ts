@@ -10,7 +10,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
 import { dependencyFinder } from './dependencies.ts'
-import { readExpression, selectorsOf } from './expression.ts'
+import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
 import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
@@ -27,7 +27,7 @@ export type Rule = {
   readonly query: string
   /** Whether each alert in a result from partial data would also be there with all samples. */
   readonly isSureWhereSeen: boolean
-  /** Whether it is an alerting rule that reads no series, such as `vector(1)`. Its alert shows that alerting works. */
+  /** Whether it is an alerting rule such as `vector(1)`, whose alert shows that alerting works (expression.ts). */
   readonly isHeartbeat: boolean
   /** How many earlier rules of the group have the same name and labels. */
   readonly namesakes: number
@@ -93,7 +93,7 @@ export function* openRules(
       // Reuses the configuration's string if it is equal, so that only one copy stays in memory
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
-      isHeartbeat: alerting !== null && selectorsOf(expr).length === 0,
+      isHeartbeat: alerting !== null && isHeartbeat(expr),
       namesakes,
       lastDependency: lastDependencyOf({ kind: rule.kind, name: rule.name, expr }, i),
       cost: 0,

@@ -1,6 +1,7 @@
 // The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of
 // a notification.
 import { manualLink } from '../../../protocols/http/manual.ts'
+import { receiverFailingMetricName } from '../../../protocols/http/deliveries.ts'
 import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { blindSpotRule } from '../../alerting/blind-spots/alert-rule.ts'
@@ -175,8 +176,9 @@ groups:
   - name: heartbeat
     rules:
       - alert: Watchdog
-        # It stops while all integrations of your receiver are failing, because no alert could report that
-        expr: vector(1) unless on () min by (receiver) (promhive_alertmanager_receiver_failing{receiver="${receiverName}"}) == 1
+        # It stops while all integrations of your receiver are failing, because no alert could report that. It waits
+        # ten minutes, so that BlindSpot gets through first if the receiver has only refused one message
+        expr: vector(1) unless on () min(min_over_time(${receiverFailingMetricName}{receiver="${receiverName}"}[10m])) == 1
         labels:
           severity: none
         annotations:

@@ -1,5 +1,6 @@
 // What a group reads, writes, sends and reports in each situation of its server.
 import { describe, expect, it, vi } from 'vitest'
+import { heartbeatRules } from '../../../../src/cli/init/starter-rules.ts'
 import { PromhiveError } from '../../../../src/core/base/errors.ts'
 import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
 import { allFeatures } from '../../../../src/promql/parse/parse.ts'
@@ -286,6 +287,22 @@ describe('alerts', () => {
       selected: unreadable,
       state: 'inactive',
       reads: 2,
+    },
+    {
+      name: 'so does the heartbeat of init, which reads whether its receiver is failing',
+      rule: { ...heartbeat, expr: /expr: (.*)/.exec(heartbeatRules)![1]! },
+      environment: inHive,
+      selected: unreadable,
+      state: 'inactive',
+      reads: 2,
+    },
+    {
+      name: 'an alert on a missing series is no heartbeat',
+      rule: { ...heartbeat, expr: 'vector(1) unless on () up' },
+      environment: inHive,
+      selected: unreadable,
+      state: 'firing',
+      reads: 0,
     },
     {
       name: "a hive's heartbeat stops if the check fails",
