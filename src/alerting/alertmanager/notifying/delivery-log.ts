@@ -172,7 +172,7 @@ export class DeliveryLog implements GossipedState {
       },
       failed: (message, { hasGivenUp } = { hasGivenUp: false }) => {
         const current = this.#current(receiver)
-        if (current !== null) this.#ownFailures.noteFailure(current.key, this.#clock.nowMs())
+        if (current !== null) this.#ownFailures.noteFailure(current.key, this.#clock.nowMs(), current.record)
         if (current === null || current.record.clearedOrder !== clearedOrder) return
         const { key, record, digest } = current
         const error = message.slice(0, errorLengthMax)

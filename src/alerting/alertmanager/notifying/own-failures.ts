@@ -6,15 +6,16 @@ import type { DeliveryRecord } from './delivery-record.ts'
 export type FailedAttempts = Readonly<{ sinceMs: number; atMs: number }>
 
 export class OwnFailures {
-  /** By key of the integration. `hasPeerFailed`: meanwhile, another node has failed too. */
+  /** By key of the integration. `hasPeerFailed`: another node has failed too. */
   readonly #failures = new Map<string, FailedAttempts & Readonly<{ hasPeerFailed: boolean }>>()
 
   get(key: string): FailedAttempts | undefined {
     return this.#failures.get(key)
   }
 
-  noteFailure(key: string, atMs: number): void {
-    this.#failures.set(key, { sinceMs: atMs, hasPeerFailed: false, ...this.#failures.get(key), atMs })
+  /** @param before the shared record. A failure in it that precedes this node's first one is that of a peer. */
+  noteFailure(key: string, atMs: number, before: DeliveryRecord): void {
+    this.#failures.set(key, { sinceMs: atMs, hasPeerFailed: before.failure !== null, ...this.#failures.get(key), atMs })
   }
 
   /** If other nodes have failed too, the receiver itself was down, and any node's success ends the failure. */

@@ -72,6 +72,17 @@ test.each([
   expect(a.log.ownFailures()).toEqual(isReceiverDown ? [] : [{ ...failure, isDeliveredByOthers: true }])
 })
 
+test('a message that the receiver rejects from each node in turn is forgotten when the first delivers another', async () => {
+  const first = node()
+  const second = node(first.clock)
+  for (const attempt of [first.refuse, second.refuse, () => first.log.begin(first.receiver).succeeded()]) {
+    await first.clock.advance(15_000)
+    attempt()
+    exchange(first, second)
+  }
+  expect([first.log.ownFailures(), second.log.ownFailures()]).toEqual([[], []])
+})
+
 test.each(['a test', 'a new token'])('%s ends the failure of a node', (repair) => {
   const { log, receiver, reload, refuse } = node()
   refuse()
