@@ -1,5 +1,7 @@
 // A block that is imported again, for example to undo a deletion, must be read again however soon it comes.
 import { expect, it, onTestFinished } from 'vitest'
+import { replaceFile } from '../../src/core/ports/disk.ts'
+import { filesBelow } from '../../src/core/ports/files-below.ts'
 import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { readMeta } from '../../src/storage/tsdb/block/meta.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
@@ -55,3 +57,27 @@ it('the restart of a node is no second import of the block that it still has', a
   await hive.settle()
   await expectImported(hive, { repeats: 0 })
 })
+
+it.each([{ deletesAgain: false }, { deletesAgain: true }])(
+  'a copy over an original that awaits removal undoes only earlier deletions: %j',
+  async ({ deletesAgain }) => {
+    const hive = await hiveOf(1)
+    const { world } = hive
+    const disk = world.disk('a')
+    world.crash('c')
+    const path = hive.backfill('a')
+    const files = Array.from(filesBelow(disk, path), (file) => ({ file, bytes: disk.read(file).slice() }))
+    const samples = [...hive.samples]
+    await hive.maintain()
+    await hive.wait(10)
+    await hive.delete('3')
+
+    for (const { file, bytes } of files) replaceFile(disk, file, bytes)
+    for (const entry of samples) hive.samples.set(...entry)
+    if (deletesAgain) await hive.delete('3')
+    await hive.wait(10)
+    world.startNode('c')
+    await hive.settle()
+    await expectImported(hive, { repeats: 1 })
+  },
+)

@@ -382,6 +382,13 @@ export class BlockReader implements SeriesSource {
     this.#saveTombstones()
   }
 
+  /** The tombstones on disk, if another program has overwritten those of this reader with others; otherwise null. */
+  overwrittenTombstones(): Tombstones | null {
+    if (this.#unsaved || this.#tombstones.count === 0 || !this.#disk.exists(`${this.path}/tombstones`)) return null
+    const onDisk = readTombstones(this.#disk, this.path)
+    return JSON.stringify(onDisk.entries()) === JSON.stringify(this.#tombstones.entries()) ? null : onDisk
+  }
+
   #saveTombstones(): void {
     if (!this.#unsaved) return
     const { tombstones } = this

@@ -243,6 +243,30 @@ export class BlockDamage {
     return name
   }
 
+  /**
+   * Links the foreign blocks under new names that were copied over their open originals after a deletion. The replicas
+   * have imported the originals, so the deleted samples of these copies would otherwise be removed unread.
+   */
+  linkOverwrittenAsNew(): void {
+    const { disk, clock, setup, blocks, log } = this.#deps
+    for (const block of blocks.foreign()) {
+      const { ulid } = block.meta
+      try {
+        const tombstones = block.overwrittenTombstones()
+        if (tombstones === null) continue
+
+        const name = derivedUlid(ulid, `overwritten ${clock.nowMs()}`)
+        linkForeignCopy(disk, setup.dataDirectory, { from: ulid, to: name, tombstones })
+        // Restores the tombstones of the original, so that this copy is linked only once
+        block.addTombstones(tombstones)
+        log.info({ block: ulid, as: name }, 'A block that was imported before is imported again')
+        blocks.reload()
+      } catch (thrown) {
+        log.debug({ block: ulid, err: messageOf(thrown) }, 'cannot link a foreign block that may still be being copied')
+      }
+    }
+  }
+
   /** Only the worker that manages a block writes its tombstones. The others hide the samples in memory. */
   #delete(block: BlockReader, { matchers, startMs, endMs }: BatchDeletion): void {
     if (this.#deps.blocks.get(block.meta.ulid) === block) block.delete(matchers, startMs, endMs)

@@ -62,6 +62,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       return done
     },
     imports({ blocks: expected, deletions, gone }) {
+      damage.linkOverwrittenAsNew()
       damage.deleteInForeign(deletions)
       for (const shard of shards.keys()) {
         manifests.forgetImports(shard, gone)
