@@ -19,6 +19,9 @@ export class MockSource {
   protocol: 'export' | 'remote read' = 'export'
   compresses = true
   limits = { series: Infinity, samples: Infinity }
+  /** Reports an exceeded limit after the status and a series. */
+  refusesLate = false
+  configYaml = 'global: {}\n'
   readonly requests: IncomingMessage[] = []
   runningMax = 0
   /** Sends a response of the export that has samples. */
@@ -47,6 +50,7 @@ export class MockSource {
 
     const { pathname, searchParams } = new URL(request.url!, this.url)
     if (pathname === '/api/v1/read' && this.protocol === 'remote read') return this.#read(body, response)
+    if (pathname === '/api/v1/status/config') return response.end(JSON.stringify({ data: { yaml: this.configYaml } }))
     const match = searchParams.get('match[]')
     if (match === null || this.protocol !== 'export' || !pathname.startsWith('/api/v1/'))
       return response.writeHead(404).end('404 page not found')
@@ -68,8 +72,9 @@ export class MockSource {
   }
 
   #export(found: readonly SourceSeries[], startMs: number, response: ServerResponse): unknown {
-    if (found.length > this.limits.series || found.flatMap(({ samples }) => samples).length > this.limits.samples)
-      return response.writeHead(422).end('the limit is exceeded')
+    const { series, samples } = this.limits
+    const isTooLarge = found.length > series || found.flatMap((one) => one.samples).length > samples
+    if (isTooLarge && !this.refusesLate) return response.writeHead(422).end('the limit is exceeded')
 
     // Like VictoriaMetrics, divides long series, and does not sort them
     const lines = found.toReversed().flatMap(({ metric, samples }) =>
@@ -79,6 +84,7 @@ export class MockSource {
         return `${JSON.stringify({ metric, values, timestamps: part.map(([ms]) => ms) })}\n`
       }),
     )
+    if (isTooLarge) return response.end(`${lines[0]}the limit is exceeded\n`)
     const text = Buffer.from(lines.join(''))
     response.setHeader('content-type', 'application/stream+json; charset=utf-8')
     if (lines.length === 0) return response.end()

@@ -82,9 +82,11 @@ it('remembers the default end, and imports only the rest of a longer time', asyn
   const at = (nowMs: number) => ({ clock: { ...clock, nowMs: () => nowMs } })
   const later = { start: String((startMs + hourMs) / 1000), end: undefined }
   await run(later, at(endMs - hourMs))
-  expect(await run(later, at(endMs))).toContain('Nothing was added')
+  expect(await run(later, at(endMs))).toMatch(/Nothing was added[^]*WARNING: this import ends at 2025-06-09T23:00:00Z/)
   // An end in the future must not count as imported
-  await run({ end: '2030-01-01T00:00:00Z' }, at(endMs - minuteMs))
+  expect(await run({ end: '2030-01-01T00:00:00Z' }, at(endMs - minuteMs))).toContain(
+    'An earlier run has imported the time from 2025-06-09T19:00:00Z to 2025-06-09T23:00:00Z.',
+  )
   await run()
   await expectEachSampleOnce(source.series)
 })
@@ -131,6 +133,14 @@ it.each([
   expect(waits).toEqual([])
   expect(source.runningMax).toBeLessThanOrEqual(concurrency)
   expect(blockNames(disk, data)).toHaveLength(1)
+  await expectEachSampleOnce()
+})
+
+it('divides selectors for a limit that is reported within the response', async () => {
+  const { source, run, expectEachSampleOnce } = await setUp(seriesOf(10))
+  source.limits.series = 2
+  source.refusesLate = true
+  expect(await run()).not.toContain('duplicates')
   await expectEachSampleOnce()
 })
 
@@ -219,6 +229,25 @@ it('sends the login, tenant and query with each request, and imports each tenant
   expect(await runAs('two', 'new')).toContain('Imported 2,166 samples')
 })
 
+it('imports each tenant that differs only by its token', async () => {
+  const { server, home, run } = await setUp()
+  const httpConfigFile = `${home}/client.yml`
+  for (const token of ['one', 'two']) {
+    writeFileSync(httpConfigFile, JSON.stringify({ authorization: { credentials: token } }))
+    expect(await run({ server: { ...server, httpConfigFile } })).toContain('Imported 2,166 samples')
+    const headers = { Authorization: `Bearer ${token}` }
+    expect(await run({ server: { ...server, headers } })).toContain('Imported 2,166 samples')
+  }
+})
+
+it('warns of the external labels of a Prometheus', async () => {
+  const { source, run } = await setUp()
+  source.protocol = 'remote read'
+  expect(await run({ dryRun: true })).not.toContain('external labels')
+  source.configYaml = 'global:\n  external_labels:\n    a: b\n    c: d\n  scrape_interval: 1m\n'
+  expect(await run()).toContain('adds its external labels to all series (a: b, c: d).')
+})
+
 it('refuses to run twice at the same time', async () => {
   const { run, expectEachSampleOnce } = await setUp()
   const first = run()
@@ -245,6 +274,14 @@ it('estimates in a dry run, and changes nothing', async () => {
 
   const space = (path: string) => (path === data ? { totalBytes: 1e9, freeBytes: 1e8 } : disk.space(path))
   await expect(run({ dryRun: true }, { disk: { ...disk, space } })).rejects.toThrow(/needs about .* more free space/)
+})
+
+it('does not multiply the overhead of requests in the estimate for a small source', async () => {
+  const fromMs = endMs - 730 * 24 * hourMs
+  const { source, run } = await setUp(seriesOf(2, fromMs, 3 * hourMs))
+  const ports = { clock: { ...clock, monotonicMs: () => 100 * source.requests.length } }
+  // The import takes 4 seconds by this clock
+  expect(await run({ start: String(fromMs / 1000), dryRun: true }, ports)).toMatch(/^Estimated .*B, \ds\.$/m)
 })
 
 it('warns of the retention first', async () => {

@@ -14,16 +14,18 @@ import { estimateImport } from '../../../storage/offline/import/estimate.ts'
 import { statusOf, waitForRetry } from '../../../storage/offline/import/failures.ts'
 import { addressOf, findSource } from '../../../storage/offline/import/find-source.ts'
 import type { RunBlockDependencies } from '../../../storage/offline/import/run-blocks.ts'
+import { RemoteReadSource } from '../../../storage/offline/import/remote-read-source.ts'
+import { externalLabelsOf } from '../../../storage/offline/import/source-api.ts'
 import type { Source } from '../../../storage/offline/import/source.ts'
 import { lockFile, readImportState, Staging } from '../../../storage/offline/import/staging.ts'
 import { totalMs, uncovered, type TimeRange } from '../../../storage/offline/import/time-ranges.ts'
 import { WindowReader } from '../../../storage/offline/import/windows.ts'
 import { readStatedRetention } from '../../../storage/retention/stated-retention.ts'
 import { loginAdvice } from '../../init/local-service.ts'
-import { sizeText } from '../terminal-text.ts'
+import { oneLine, sizeText } from '../terminal-text.ts'
 import { newUlid, sleep, toolPorts, type ToolIo } from '../tool-io.ts'
 import { planImport, rangeOf, type ImportFlags, type ImportPlan } from './import-plan.ts'
-import { ImportReport, rangesText } from './import-report.ts'
+import { ImportReport, rangesText, timeText } from './import-report.ts'
 import { giveToOwner } from './owner.ts'
 import { warnOfRetention } from './retention-warnings.ts'
 
@@ -135,7 +137,11 @@ async function importMissing(context: Context, dataDirectory: string, directory:
   }
 
   if (totalMs(report.empty) === totalMs([range])) throw noSamples(rangesText([range]))
-  report.printResult(directory)
+  report.printResult(uncovered(range, missing), directory)
+  if (flags.end === undefined && before.startedMs < nowMs)
+    io.printError(
+      `WARNING: this import ends at ${timeText(before.startedMs)}, when it first ran. For later samples, give --end.`,
+    )
 }
 
 function filesIn(directory: string, report: ImportReport, { disk }: ImportPorts): RunBlockDependencies {
@@ -164,6 +170,9 @@ async function openReader(
   }
   io.print(`Reading ${source.protocol} of ${url} ${rangesText(missing)}.`)
   io.flush()
+  const address = addressOf(url, search)
+  const externalLabels = source instanceof RemoteReadSource ? await externalLabelsOf(address, deps) : []
+  if (externalLabels.length > 0) io.printError(addedLabels(externalLabels))
 
   const selectors = plan.selectors.length > 0 ? plan.selectors : [source.allSeries]
   return new WindowReader(
@@ -171,7 +180,7 @@ async function openReader(
     {
       ...deps,
       source,
-      divideSelector: (selector, range) => divideSelector(selector, range, addressOf(url, search), deps),
+      divideSelector: (selector, range) => divideSelector(selector, range, address, deps),
     },
   )
 }
@@ -185,6 +194,13 @@ function unknownRetention(dataDirectory: string): string {
   return (
     `WARNING: no server has recorded its retention in ${dataDirectory}. ` +
     'Make sure that it reaches back to --start: by default, samples are removed after 15 days.'
+  )
+}
+
+function addedLabels(externalLabels: readonly string[]): string {
+  return (
+    `WARNING: the source adds its external labels to all series (${oneLine(externalLabels.join(', '))}). ` +
+    'So these continue the series that it sends by remote write, but not those that Promhive scrapes itself.'
   )
 }
 

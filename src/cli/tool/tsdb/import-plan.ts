@@ -54,14 +54,14 @@ export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): Im
   if (selectors.some(({ length }) => length === 0))
     throw new PromhiveError('BAD_REQUEST', '--match={} selects nothing: leave it out to import all series')
 
-  // Imports differ in their source, tenant and series, but not in their times. Passwords and tokens are left out,
-  // because they may change before an import is resumed
+  // Imports differ in their source, tenant and series, but not in their times. A token may be all that identifies a
+  // tenant. A user's password does not, and may change before an import is resumed
   const identity = JSON.stringify([
     addressOf(url, search),
-    http.basicAuth?.username,
+    [http.basicAuth?.username, http.basicAuth?.usernameFile, http.oauth2?.clientId],
+    [http.authorization, http.tls?.cert, http.tls?.certFile],
+    [http.httpHeaders, server.headers],
     server.httpConfigFile === '' ? null : resolve(server.httpConfigFile),
-    Object.entries(http.httpHeaders ?? {}).map(([name, { values }]) => [name, values]),
-    Object.entries(server.headers).filter(([name]) => !/^authorization$/i.test(name)),
     selectors.map(printSelector).sort(),
   ])
   const folder = `import-${sha256Hex(identity).slice(0, 12)}`

@@ -49,7 +49,7 @@ export class ImportReport {
   readonly onRetry = (failure: Error, waitMs: number): void =>
     this.#io.printError(`trying again in ${printDuration(waitMs)}: ${oneLine(messageOf(failure))}`)
 
-  readonly onRefusal = (failure: Error): void => {
+  readonly onRefusal = (failure: unknown): void => {
     // Refusals come in rows, until the request is small enough
     if (!this.#wasRefused) this.#io.printError(`dividing the request: ${oneLine(messageOf(failure))}`)
     this.#wasRefused = true
@@ -76,16 +76,19 @@ export class ImportReport {
     }
   }
 
-  printResult(recordPath: string): void {
+  /** @param skipped the times that an earlier run has imported. */
+  printResult(skipped: readonly TimeRange[], recordPath: string): void {
     const { samples, blocks, duplicates } = this.#written
     const took = roughDuration(this.#clock.monotonicMs() - this.#startedMs)
     if (blocks > 0)
       this.#io.print(
         `Imported ${countText(samples)} samples into ${blocks} ${blocks === 1 ? 'block' : 'blocks'} in ${took}.`,
       )
-    else
+    else this.#io.print('Nothing was added.')
+    if (skipped.length > 0)
       this.#io.print(
-        `Nothing was added: an earlier run has imported this time. To import it again, remove ${recordPath}.`,
+        `An earlier run has imported the time ${rangesText(skipped)}. If its samples were removed, ` +
+          `or came from another server or tenant at this URL, remove ${recordPath} and repeat the command.`,
       )
     if (duplicates > 0)
       this.#io.print(
@@ -131,7 +134,7 @@ export class ImportReport {
 const countText = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',')
 
 /** As --start and --end take it, without fractions of a second. */
-const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
+export const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
 
 const rangeText = ({ startMs, endMs }: TimeRange): string => `${timeText(startMs)} to ${timeText(endMs)}`
 

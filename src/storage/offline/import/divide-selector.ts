@@ -1,13 +1,11 @@
 // Divides a selector whose series are too many for one request. The two parts have a pattern and its negation, so they
 // cover each series once even if the source's lists of labels are incomplete. These only serve to balance the parts.
-import { PromhiveError } from '../../../core/base/errors.ts'
 import { compareText, metricNameLabel } from '../../../core/model/labels.ts'
-import { download, type DownloadDependencies } from './download.ts'
-import { apiRequest, type SourceAddress } from './source-api.ts'
+import type { DownloadDependencies } from './download.ts'
+import { apiRequest, optionalData, type SourceAddress } from './source-api.ts'
 import type { Selector } from './source.ts'
 import type { TimeRange } from './time-ranges.ts'
 
-const listBytesMax = 16 << 20
 /** Ends the division if the source refuses requests for another reason than their size. */
 const matchersMax = 40
 
@@ -18,14 +16,10 @@ export async function divideSelector(
   address: SourceAddress,
   deps: DownloadDependencies,
 ): Promise<Selector[] | null> {
-  const list = (path: string): Promise<string[]> =>
-    download(apiRequest(address, path, { selector, range }), deps, async (response) => {
-      await response.checkStatus()
-      return listIn(await response.consume(listBytesMax, () => 0))
-    }).catch((thrown: unknown) => {
-      if (thrown instanceof PromhiveError && thrown.code !== 'STORAGE_FULL') return []
-      throw thrown
-    })
+  const list = async (path: string): Promise<string[]> => {
+    const data = await optionalData(apiRequest(address, path, { selector, range }), deps)
+    return Array.isArray(data) ? data.filter((item) => typeof item === 'string') : []
+  }
   const divideBy = async (name: string): Promise<Selector[] | null> => {
     const values = [...new Set(await list(`label/${encodeURIComponent(name)}/values`))]
     if (values.length < 2) return null
@@ -37,15 +31,6 @@ export async function divideSelector(
   let parts = await divideBy(metricNameLabel)
   if (parts === null) for (const name of await list('labels')) parts ??= await divideBy(name)
   return parts
-}
-
-function listIn(json: Uint8Array): string[] {
-  try {
-    const { data } = JSON.parse(new TextDecoder().decode(json)) as { data: unknown[] }
-    return data.filter((item) => typeof item === 'string')
-  } catch {
-    return []
-  }
 }
 
 /**

@@ -1,4 +1,4 @@
-// Estimates an import by making blocks of a few short windows, which are spread over its time.
+// Estimates an import by making blocks of some windows, which are spread over its time.
 import { appendAll } from '../../../core/base/append-all.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { listNumbered } from '../../../core/ports/foreign-files.ts'
@@ -12,10 +12,10 @@ export type Estimate = Readonly<{ samples: number; diskBytes: number; durationMs
 type Dependencies = RunBlockDependencies & Readonly<{ clock: Clock; onWindow(window: Window): void }>
 
 const probes = 4
-/** A probe covers a tenth of the time that it stands for, within these limits. */
+/** A probe covers a tenth of the time that it stands for, unless it reaches one of these limits. */
 const probeMsMin = 30 * 60_000
-const probeMsMax = 6 * 3_600_000
-const probeWindowsMax = 4
+const probeSamplesMax = 10e6
+const probeWindowsMax = 16
 
 export async function estimateImport(
   ranges: readonly TimeRange[],
@@ -53,16 +53,20 @@ export async function estimateImport(
   return estimate
 }
 
-/** Reads the end of a range. */
+/** Reads the end of a range, in growing windows: the time of a short one is mostly the overhead of its requests. */
 async function probe(range: TimeRange, reader: WindowReader, deps: Dependencies): Promise<Window[]> {
-  const probeMs = Math.min(Math.max(Math.round(lengthMs(range) / 10), probeMsMin), probeMsMax)
-  const startMs = Math.max(range.startMs, range.endMs - probeMs)
+  const probeMs = Math.min(lengthMs(range), Math.max(Math.round(lengthMs(range) / 10), probeMsMin))
   const windows: Window[] = []
-  for (let { endMs } = range; endMs > startMs && windows.length < probeWindowsMax;) {
-    const window = await reader.readNewest({ startMs, endMs })
+  for (
+    let readMs = 0, samples = 0;
+    readMs < probeMs && samples < probeSamplesMax && windows.length < probeWindowsMax;
+  ) {
+    const nextMs = Math.min(probeMs, Math.max(probeMsMin, 4 * readMs))
+    const window = await reader.readNewest({ startMs: range.endMs - nextMs, endMs: range.endMs - readMs })
     deps.onWindow(window)
     windows.push(window)
-    endMs = window.range.startMs
+    readMs += lengthMs(window.range)
+    samples += window.samples
   }
   return windows
 }

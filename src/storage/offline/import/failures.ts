@@ -3,6 +3,7 @@ import { doubledWaitMs } from '../../../core/base/back-off.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { retryAfterMs } from '../../../core/base/retry-after.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
+import { isUnsent } from '../../../core/ports/http-request.ts'
 
 export type RetryDependencies = Readonly<{
   clock: Clock
@@ -24,6 +25,12 @@ export function statusOf(thrown: unknown): number | null {
 /** Whether the request may have been too large. Servers have no common status or text for their limits. */
 export function isRefusal(thrown: unknown): thrown is PromhiveError {
   return thrown instanceof PromhiveError && (thrown.code === 'TOO_LARGE' || [400, 413, 422].includes(statusOf(thrown)!))
+}
+
+/** Whether a response has ended too early, which is how a server reports a limit after it has sent its status. */
+export function isCutOff(thrown: unknown): boolean {
+  const wasAccepted = statusOf(thrown) === null && !isUnsent(thrown)
+  return wasAccepted && thrown instanceof PromhiveError && ['UNAVAILABLE', 'DECODE'].includes(thrown.code)
 }
 
 /** Whether the same request may succeed later. */

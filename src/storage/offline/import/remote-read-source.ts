@@ -42,7 +42,13 @@ export class RemoteReadSource implements Source {
       const queries = this.#marker === null ? [query] : [query, this.#marker]
       const body = encodeReadRequest(queries)
       const request = { method: 'POST', url: this.#url, headers: readRequestHeaders, body } as const
-      const outcome = await download(request, this.#deps, (response) => this.#readResponse(response, queries, visit))
+      const outcome = await download(request, this.#deps, (response) =>
+        this.#readResponse(response, queries, visit),
+      ).catch((thrown: unknown) => {
+        // The marker may be the cause: the source may have removed its sample, or refuse its query
+        this.#marker = null
+        throw thrown
+      })
       if (outcome !== 'repeat with marker') return outcome
     }
   }
@@ -60,7 +66,7 @@ export class RemoteReadSource implements Source {
     else if (queries.length > 1) await this.#readStream(response, visit)
     else if (responseBytes === 0) return { hasEndMarker: false, responseBytes }
     else {
-      this.#marker = await this.#markerFrom(response)
+      this.#marker = await this.#markerFrom(response, queries[0]!.matchers)
       return 'repeat with marker'
     }
     return { hasEndMarker: true, responseBytes }
@@ -68,23 +74,23 @@ export class RemoteReadSource implements Source {
 
   async #readStream(response: SavedResponse, visit: SeriesVisitor): Promise<void> {
     let hasMarker = false
-    await readFrames(response, (wanted, markers) => {
-      for (const series of wanted) this.#visitChunks(series, visit)
-      hasMarker ||= markers.length > 0
+    await readFrames(response, (frames) => {
+      const [wanted, markers] = decodeFrames(frames, 2, frameBytesMax)
+      for (const series of wanted!) this.#visitChunks(series, visit)
+      hasMarker ||= markers!.length > 0
     })
-    if (hasMarker) return
-    // The source may also have removed that sample, so the next attempt chooses another
-    this.#marker = null
-    throw new PromhiveError('DECODE', 'the response is cut off')
+    if (!hasMarker) throw new PromhiveError('DECODE', 'the response is cut off')
   }
 
-  async #markerFrom(response: SavedResponse): Promise<AskedQuery> {
+  async #markerFrom(response: SavedResponse, selector: Selector): Promise<AskedQuery> {
     let marker = null as AskedQuery | null
-    await readFrames(response, ([series]) => {
-      if (marker !== null || series === undefined) return
+    await readFrames(response, (frames) => {
+      const series = marker === null ? decodeFrames(frames, 1, frameBytesMax)[0]![0] : undefined
+      if (series === undefined) return
       this.#visitChunks(series, (labels, { times }) => {
-        // Not all labels, because Prometheus adds external labels to results that its series do not have
-        const matchers = [equals(metricNameLabel, metricName(labels))]
+        // Not all labels, because Prometheus adds external labels to results that its series do not have. The selector
+        // keeps the query within the source's limit of series
+        const matchers = [...selector, equals(metricNameLabel, metricName(labels))]
         marker ??= { matchers, startMs: times[0]!, endMs: times[0]!, stepMs: 0 }
       })
     })
@@ -105,15 +111,11 @@ export class RemoteReadSource implements Source {
   }
 }
 
-/** Calls `visit` for each part of a stream, with the series of the first and of the second query. */
-async function readFrames(
-  response: SavedResponse,
-  visit: (wanted: readonly ChunkedSeries[], markers: readonly ChunkedSeries[]) => void,
-): Promise<void> {
+/** Calls `visit` for each part of a stream, with whole frames. */
+async function readFrames(response: SavedResponse, visit: (frames: Uint8Array) => void): Promise<void> {
   const rest = await response.consume(frameBytesMax * 2, (bytes) => {
     const length = wholeFramesLength(bytes, frameBytesMax)
-    const [wanted, markers] = decodeFrames(bytes.subarray(0, length), 2, frameBytesMax)
-    visit(wanted!, markers!)
+    visit(bytes.subarray(0, length))
     return length
   })
   if (rest.length > 0) throw new PromhiveError('DECODE', 'the response ends within a frame')

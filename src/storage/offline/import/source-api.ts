@@ -1,11 +1,14 @@
 // Requests to the HTTP API of a source, which VictoriaMetrics, Prometheus and Mimir take in the same form.
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { printMatcher } from '../../../promql/print.ts'
-import type { DownloadRequest } from './download.ts'
+import { download, type DownloadDependencies, type DownloadRequest } from './download.ts'
 import type { Selector } from './source.ts'
 import type { TimeRange } from './time-ranges.ts'
 
 /** `base` is the URL before `/api/v1/`. `search` is empty or begins with `?`; it may select a tenant. */
 export type SourceAddress = Readonly<{ base: string; search: string }>
+
+const jsonBytesMax = 16 << 20
 
 export function printSelector(selector: Selector): string {
   return `{${selector.map((matcher) => printMatcher(matcher)).join(',')}}`
@@ -26,4 +29,27 @@ export function apiRequest(
   })
   const url = `${base}/api/v1/${path}${search === '' ? '?' : `${search}&`}${parameters.toString()}`
   return { method: 'GET', url, headers: { 'accept-encoding': 'gzip' } }
+}
+
+/** The `data` of a JSON response, for requests that an import can do without. Null if the request fails. */
+export async function optionalData(request: DownloadRequest, deps: DownloadDependencies): Promise<unknown> {
+  try {
+    return await download(request, deps, async (response) => {
+      await response.checkStatus()
+      const json = new TextDecoder().decode(await response.consume(jsonBytesMax, () => 0))
+      return (JSON.parse(json) as { data?: unknown } | null)?.data ?? null
+    })
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError || (thrown instanceof PromhiveError && thrown.code !== 'STORAGE_FULL'))
+      return null
+    throw thrown
+  }
+}
+
+/** The lines of `external_labels` in the configuration that a Prometheus shows. Empty for other servers. */
+export async function externalLabelsOf({ base, search }: SourceAddress, deps: DownloadDependencies): Promise<string[]> {
+  const data = await optionalData({ method: 'GET', url: `${base}/api/v1/status/config${search}`, headers: {} }, deps)
+  const yaml = String((data as { yaml?: string } | null)?.yaml)
+  const section = /^( +)external_labels:\n((?:\1 .*\n)+)/m.exec(yaml)?.[2]
+  return section?.trim().split(/\n */) ?? []
 }

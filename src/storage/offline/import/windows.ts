@@ -1,8 +1,8 @@
 // Reads a source in windows of time, and decides how long they are. A window is read completely or not at all.
 //
 // Windows grow while they are quick and small, because each one repeats the labels of all series. After a failure they
-// are halved, since a limit of the source or of a proxy may be the cause. If even the shortest is refused, its selector
-// is divided.
+// are halved, since a limit of the source or of a proxy may be the cause. If even the shortest is refused or cut off,
+// the selector of that request is divided.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import { printSeries, type Labels } from '../../../core/model/labels.ts'
@@ -11,7 +11,7 @@ import { isUnsent } from '../../../core/ports/http-request.ts'
 import { copySample, encodeChunks } from '../../tsdb/chunks/encode.ts'
 import { inOrder } from '../database.ts'
 import { downloadBytesMax } from './download.ts'
-import { isRefusal, waitForRetry, type RetryDependencies } from './failures.ts'
+import { isCutOff, isRefusal, waitForRetry, type RetryDependencies } from './failures.ts'
 import { mergeRuns, RunBuffer, type RunDependencies } from './runs.ts'
 import type { Selector, Source } from './source.ts'
 import { divideRange, lengthMs, type TimeRange } from './time-ranges.ts'
@@ -24,7 +24,7 @@ export type WindowDependencies = RunDependencies &
     source: Source
     /** Returns null if the selector cannot be divided. */
     divideSelector(selector: Selector, range: TimeRange): Promise<Selector[] | null>
-    onRefusal(failure: PromhiveError): void
+    onRefusal(failure: unknown): void
     onRead(range: TimeRange, samples: number): void
   }>
 
@@ -38,7 +38,8 @@ export type Window = Readonly<{
 }>
 
 /** What the requests of a window have returned. */
-type Load = { samples: number; responseBytes: number }
+type Load = { samples: number; responseBytes: number; failure: Failure | null }
+type Failure = Readonly<{ selector: Selector; thrown: unknown }>
 
 const requestMsMin = 60_000
 const requestMsFirst = 32 * requestMsMin
@@ -72,20 +73,39 @@ export class WindowReader {
     for (let retries = 0; ;) {
       const range = { startMs: Math.max(startMs, endMs - this.#requestMs * this.#concurrency), endMs }
       const startedMs = clock.monotonicMs()
-      try {
-        const load = await this.#readWindow(range)
+      const load = await this.#readWindow(range)
+      if (load.failure === null) {
         const runs = this.#buffer.finish()
         const tookMs = clock.monotonicMs() - startedMs
         this.#grow(range, load, tookMs)
         const series = mergeRuns(runs, this.#deps).reduce((count) => count + 1, 0)
         return { range, runs, series, samples: load.samples, tookMs }
-      } catch (thrown) {
-        this.#buffer.discard()
-        if (isRefusal(thrown) && !this.#isShortest(range)) this.#deps.onRefusal(thrown)
-        else await waitForRetry(thrown, retries++, this.#deps)
-        if (!isUnsent(thrown)) this.#shrink(range)
       }
+
+      this.#buffer.discard()
+      const { selector, thrown } = load.failure
+      const isShortest = this.#isShortest(range)
+      const mayDivide = isShortest && (isRefusal(thrown) || isCutOff(thrown))
+      if (mayDivide && (await this.#divide(selector, range))) {
+        this.#deps.onRefusal(thrown)
+        continue
+      }
+      if (isRefusal(thrown) && !isShortest) this.#deps.onRefusal(thrown)
+      else await waitForRetry(thrown, retries++, this.#deps)
+      if (!isUnsent(thrown)) this.#shrink(range)
     }
+  }
+
+  /** Replaces a selector by its parts, also for later windows. False if it cannot be divided. */
+  async #divide(selector: Selector, range: TimeRange): Promise<boolean> {
+    const parts = await this.#deps.divideSelector(selector, range)
+    if (parts === null) return false
+    // Selectors that have succeeded come last, so that they are not read again before each further division
+    const at = this.#selectors.indexOf(selector)
+    this.#selectors = [...parts, ...this.#selectors.slice(at + 1), ...this.#selectors.slice(0, at)]
+    // The limit was not on time, so windows may grow quickly again
+    this.#windowsSinceFailure = null
+    return true
   }
 
   #isShortest(window: TimeRange): boolean {
@@ -111,30 +131,17 @@ export class WindowReader {
     while (this.#requestMs * 2 <= wantedMs) this.#requestMs *= 2
   }
 
+  /** Returns when no request is running any more, so that a failed window can be discarded. */
   async #readWindow(window: TimeRange): Promise<Load> {
-    const load = { samples: 0, responseBytes: 0 }
+    const load: Load = { samples: 0, responseBytes: 0, failure: null }
     const readSlice = async (slice: TimeRange): Promise<void> => {
-      for (const selector of this.#selectors) await this.#readDividing(selector, slice, window, load)
+      for (const selector of this.#selectors) {
+        if (load.failure !== null) return
+        await this.#read(selector, slice, load).catch((thrown: unknown) => (load.failure ??= { selector, thrown }))
+      }
     }
-    // No request may still be running when a failed window is discarded
-    const results = await Promise.allSettled(divideRange(window, this.#concurrency).map(readSlice))
-    for (const result of results) if (result.status === 'rejected') throw result.reason
+    await Promise.all(divideRange(window, this.#concurrency).map(readSlice))
     return load
-  }
-
-  /** The parts of a divided selector also replace it in later windows. */
-  async #readDividing(selector: Selector, slice: TimeRange, window: TimeRange, load: Load): Promise<void> {
-    try {
-      await this.#read(selector, slice, load)
-    } catch (thrown) {
-      const mayDivide = isRefusal(thrown) && this.#isShortest(window)
-      const parts = mayDivide ? await this.#deps.divideSelector(selector, slice) : null
-      if (parts === null) throw thrown
-      this.#selectors = this.#selectors.flatMap((one) => (one === selector ? parts : [one]))
-      // The limit was not on time, so windows may grow quickly again
-      this.#windowsSinceFailure = null
-      for (const part of parts) await this.#readDividing(part, slice, window, load)
-    }
   }
 
   async #read(selector: Selector, range: TimeRange, load: Load): Promise<void> {
