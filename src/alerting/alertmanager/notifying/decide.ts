@@ -32,6 +32,8 @@ export type DecisionView = Readonly<{
   /** The receiver's last notification, from any peer. */
   entry: LastNotification | null
   unsure: Unsure | undefined
+  /** The firing alerts of this peer's last notification, if other peers may have lacked them because of a partition. */
+  unshared?: ReadonlySet<bigint> | undefined
   /** The number of attempts in this flush. */
   attempts: number
   sendResolved: boolean
@@ -67,7 +69,9 @@ export function decide(view: DecisionView): Decision {
   // If another peer has just notified, this peer's snapshot may be older than what the receiver knows. Sending is then
   // justified only by alerts that the other peer lacks, and only as a first attempt for a group that still fires.
   const mayAddAlerts = attempts === 0 && view.isBackup !== true && reason !== 'all alerts resolved'
-  if (byOther && !mayAddAlerts)
+  // After a partition, the next flush would be too late for an alert that has ended
+  const mustAddAlerts = snapshot.hasUnsharedAlerts && (reason === 'first notification' || reason === 'new alerts added')
+  if (byOther && !mayAddAlerts && !mustAddAlerts)
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
 
   // What was not due before this peer's wait is left to the next flush, in which the earlier peers have their turn.
@@ -83,7 +87,7 @@ export function decide(view: DecisionView): Decision {
 
 /** Why the receiver needs a notification of this snapshot. `held`: only a repeat of held alerts is due. */
 function reasonOf(
-  { entry, unsure, sendResolved, repeatIntervalMs }: DecisionView,
+  { entry, unsure, unshared, sendResolved, repeatIntervalMs }: DecisionView,
   snapshot: GroupSnapshot,
 ): NotificationReason | 'held' {
   const { firing, resolved } = hashesOf(snapshot)
@@ -97,12 +101,17 @@ function reasonOf(
   // new incident must page.
   if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
 
+  // A peer that lacked an alert has replaced the log entry that listed it, but the receiver still needs its resolution
+  const resolution = firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
+  const isUnresolved = (hash: bigint): boolean =>
+    unshared?.has(hash) === true && entry?.resolved.includes(hash) !== true
+  if (sendResolved && resolved.some(isUnresolved)) return resolution
+
   // The log gives no reason, but a failed notification may have left the receiver with an outdated state.
   const reason = isHeldBack ? 'held' : 'none'
   if (unsure === undefined || isReplaced(unsure, entry)) return reason
   if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'
-  if (!resolved.some((hash) => unsure.firing.has(hash))) return reason
-  return firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
+  return resolved.some((hash) => unsure.firing.has(hash)) ? resolution : reason
 }
 
 /** Whether a later notification has replaced the one whose response was lost. */

@@ -36,6 +36,8 @@ export type GroupSnapshot = Readonly<{
    * so that it does not change while notifications are sent.
    */
   notifiable: readonly Alert[]
+  /** Whether alerts were due in a partition (due-alerts.ts), so that other peers may never notify of them. */
+  hasUnsharedAlerts: boolean
   /**
    * Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see
    * `forReceiver`.
@@ -70,15 +72,15 @@ export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigU
   ).sort()
 }
 
-/** @param endedDue alerts that replace the group's, by the key of their identity (due-alerts.ts). */
+/** @param due alerts that replace the group's, by the key of their identity (due-alerts.ts). */
 export function snapshotOf(
   group: AlertGroup,
   { inhibitor, intervals, silences, sendsSilencedResolved = false }: Muting,
   nowMs: number,
   monotonicMs: number,
-  endedDue?: ReadonlyMap<string, Alert>,
+  due?: ReadonlyMap<string, Alert>,
 ): GroupSnapshot {
-  const alerts = Array.from(group.alerts(), (alert) => endedDue?.get(alert.identity.key) ?? alert).sort(compareAlerts)
+  const alerts = Array.from(group.alerts(), (alert) => due?.get(alert.identity.key) ?? alert).sort(compareAlerts)
   const inhibited: { alert: AlertIdentity; by: Inhibition }[] = []
   const silenced: { alert: AlertIdentity; by: readonly string[] }[] = []
   const muted: AlertIdentity[] = []
@@ -104,9 +106,11 @@ export function snapshotOf(
       if (isAcknowledged) acknowledged.push(alert)
     }
 
-    const inhibition = inhibitor.inhibitionOf(identity, nowMs)
+    // A node that is cut off has false alerts, which must not inhibit what was due before them
+    const isDue = due?.has(identity.key) === true
+    const inhibition = isDue ? null : inhibitor.inhibitionOf(identity, nowMs)
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })
-    else if (isRouteMuted) muted.push(identity)
+    else if (isRouteMuted && !isDue) muted.push(identity)
     else if (isSilenced) silenced.push({ alert: identity, by: silencedBy })
     else {
       notifiable.push(alert)
@@ -119,6 +123,7 @@ export function snapshotOf(
     atMs: nowMs,
     monotonicMs: Math.floor(monotonicMs),
     notifiable,
+    hasUnsharedAlerts: due !== undefined && due.size > 0,
     followed,
     acknowledged,
     endedAcknowledgements,

@@ -105,17 +105,22 @@ export class IntegrationNotifier {
    * whose last requests may still be running.
    */
   readonly #unsure: Map<string, Unsure>
+  /** `DecisionView.unshared`, by `sendKey`. Also shared with the notifiers of earlier configurations. */
+  readonly #unshared: Map<string, ReadonlySet<bigint>>
 
   constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending, previous?: IntegrationNotifier) {
     this.#deps = deps
     this.#routeLabels = routeLabels
     this.#ending = ending
     this.#unsure = previous === undefined ? new Map<string, Unsure>() : previous.#unsure
+    this.#unshared = previous === undefined ? new Map<string, ReadonlySet<bigint>>() : previous.#unshared
   }
 
   /** Releases the state of a group that has become empty. */
   forget(group: AlertGroup, receiver: Receiver): void {
-    this.#unsure.delete(sendKey(group, nameOf(group, receiver)))
+    const key = sendKey(group, nameOf(group, receiver))
+    this.#unsure.delete(key)
+    this.#unshared.delete(key)
   }
 
   /**
@@ -243,6 +248,7 @@ export class IntegrationNotifier {
       snapshot: round.snapshot,
       entry,
       unsure,
+      unshared: this.#unshared.get(sendKey(group, name)),
       attempts,
       staysOpen: round.snapshot.acknowledged.length > 0,
       sendResolved: receiver.sendResolved,
@@ -477,7 +483,10 @@ export class IntegrationNotifier {
   ): Promise<Outcome> {
     const { events, logger, metrics } = this.#deps
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
-    this.#unsure.delete(sendKey(group, name))
+    const key = sendKey(group, name)
+    this.#unsure.delete(key)
+    if (snapshot.hasUnsharedAlerts) this.#unshared.set(key, new Set(hashesOf(snapshot).firing))
+    else this.#unshared.delete(key)
     this.#recordIncidents({ group, receiver, name, snapshot }, 'sent', reason, fallback?.message ?? '')
     await this.#recordInLog(group, name, snapshot, data)
     this.#noteDecision(

@@ -119,7 +119,7 @@ export class Pipeline {
     group.flushes++
     let due: DueAlerts | undefined
     if (peer.isRejoining === true) {
-      due = new DueAlerts(group, peer, clock.nowMs())
+      due = this.#dueAlerts(group)
       const identities = Array.from(group.alerts(), ({ identity }) => identity)
       decisions.note(group.key, 'held', clock.nowMs(), identities, rejoiningReason)
     }
@@ -133,8 +133,10 @@ export class Pipeline {
       if (this.#ending.isLeaving) return
     }
 
-    due ??= new DueAlerts(group, peer, clock.nowMs())
+    if (peer.isCutOff === true) due ??= this.#dueAlerts(group)
     const first = this.#snapshot(group, due)
+    // A partition may also begin during the flush
+    due ??= new DueAlerts(group, peer, first)
     this.#reportSuppressed(first)
     this.#deps.incidents?.suppressed(group, first)
 
@@ -266,11 +268,16 @@ export class Pipeline {
     return this.#options.receivers.get(route.receiver) ?? []
   }
 
+  #dueAlerts(group: AlertGroup): DueAlerts {
+    const { clock, peer } = this.#deps
+    return new DueAlerts(group, peer, snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs()))
+  }
+
   /** Takes a snapshot of the group, and records which alerts are muted and why. */
-  #snapshot(group: AlertGroup, due: DueAlerts): GroupSnapshot {
+  #snapshot(group: AlertGroup, due: DueAlerts | undefined): GroupSnapshot {
     const { clock, decisions } = this.#deps
     const nowMs = clock.nowMs()
-    const snapshot = snapshotOf(group, this.#options, nowMs, clock.monotonicMs(), due.endedAt(nowMs))
+    const snapshot = snapshotOf(group, this.#options, nowMs, clock.monotonicMs(), due?.at(nowMs))
     const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
       for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {
         decisions.note(
