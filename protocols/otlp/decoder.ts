@@ -79,6 +79,9 @@ export class OtlpDecoder extends WriteDecoder {
   #nowMs = 0
   #earliestMs = Infinity
   #latestMs = 0
+  /** Whether the current resource has metrics of each temporality. Gauges and summaries have none. */
+  #hasDeltas = false
+  #hasCumulative = false
   /** Where the search for the metric's next data point begins. */
   #dataAt = 0
   #hasPoints = false
@@ -129,6 +132,7 @@ export class OtlpDecoder extends WriteDecoder {
       naming.enterResource(resource)
       this.#earliestMs = Infinity
       this.#latestMs = 0
+      this.#hasDeltas = this.#hasCumulative = false
       for (const scope of resource.scopes) {
         naming.enterScope(scope)
         this.#sender = 0
@@ -227,6 +231,8 @@ export class OtlpDecoder extends WriteDecoder {
           `invalid temporality and type combination for metric ${quote(this.naming.nameOf(metric))}`,
         )
       }
+      if (isDelta) this.#hasDeltas = true
+      else this.#hasCumulative = true
       metric.isDelta = isDelta
       metric.isKeptDelta = isDelta && this.#options.deltas === 'keep'
     }
@@ -435,7 +441,9 @@ export class OtlpDecoder extends WriteDecoder {
     if (handle < 0) {
       this.#guarded(() => {
         const labels = this.naming.labelsOfInfo()
-        if (labels !== null) handle = this.openBytes(labels, key.bytes, key.view, 0, key.length)
+        // An idle SDK repeats its cumulative metrics, but sends no deltas
+        const isSporadic = this.#hasDeltas && !this.#hasCumulative
+        if (labels !== null) handle = this.openBytes(labels, key.bytes, key.view, 0, key.length, isSporadic)
       })
       if (handle < 0) return
     }

@@ -190,10 +190,18 @@ export abstract class WriteDecoder {
   }
 
   /** Like `open`, for canonical label bytes that are known to be valid. All series of all protocols are opened here. */
-  protected openBytes(labels: Uint8Array, key: Uint8Array, keyView: DataView, start: number, end: number): number {
+  protected openBytes(
+    labels: Uint8Array,
+    key: Uint8Array,
+    keyView: DataView,
+    start: number,
+    end: number,
+    isSporadic = false,
+  ): number {
     const stored = this.#scope === null ? labels : this.#assigned(labels, this.#scope)
     if (stored === null) return -1
-    const handle = this.appender.openBytes(stored)
+    const { appender } = this
+    const handle = isSporadic && appender.openSporadic ? appender.openSporadic(stored) : appender.openBytes(stored)
     if (!this.cache.add(key, keyView, start, end, handle)) this.#loose.push(handle)
     return handle
   }

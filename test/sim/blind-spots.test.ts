@@ -105,6 +105,28 @@ describe('a sender', { timeout: 120_000 }, () => {
     expect(labelsOf(estate)).toEqual([{ instance: 'dead', job: 'node' }])
   })
 
+  it('ends when its workload returns with new pods, but not when a machine or a node is added', async () => {
+    const estate = estateOf()
+    const targets = (id: string) => [
+      up(`machine-${id}`),
+      up(id, { job: 'daemon', pod: id, node: id }),
+      up(id, { job: 'app', pod: id }),
+    ]
+    const agent = estate.addAgent(targets('old'))
+    estate.start()
+    await estate.pass(4)
+    agent.isAlive = false
+    await estate.pass(4)
+    expect(labelsOf(estate)).toHaveLength(3)
+    estate.addAgent(targets('new'))
+    await estate.pass(2)
+    expect(
+      labelsOf(estate)
+        .map(({ job }) => job)
+        .sort(),
+    ).toEqual(['daemon', 'node'])
+  })
+
   it('is none if its up is federated, or if it is exempt', async () => {
     const estate = estateOf()
     estate.jobs['federate'] = ['upstream']

@@ -2,12 +2,16 @@
 import type { Report, ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { blindSpotKinds, blindSpotsPerKindMax, type BlindSpot } from '../../../protocols/http/blind-spots.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
-import { compareText, labelsFromObject, labelsToObject, type Labels } from '../../core/model/labels.ts'
+import { compareText, labelsFromObject, labelsToObject, labelValue, type Labels } from '../../core/model/labels.ts'
 import type { RuleGroup } from '../rules/options.ts'
 import { blindSpotMetricName, vanishedMetricsName } from '../rules/selectors/needs.ts'
 
 /** The names of the alerting rules that report the list itself, or a fault that is also in the list. */
-export type ExistingAlerts = Readonly<Record<'list' | NonNullable<Report['alsoShownBy']>, string | undefined>>
+export type ExistingAlerts = Readonly<
+  Record<'list' | NonNullable<Report['alsoShownBy']>, string | undefined> & { byAbsentJob: ReadonlyMap<string, string> }
+>
+
+const absentJob = /^\s*absent\(up\{job="([^"]+)"\}(\s*==\s*1)?\)\s*$/
 
 export function existingAlerts(groups: readonly RuleGroup[]): ExistingAlerts {
   // The rules of tenants do not notify the operator
@@ -20,6 +24,12 @@ export function existingAlerts(groups: readonly RuleGroup[]): ExistingAlerts {
     'vanished-metric': nameOf(new RegExp(`\\b${vanishedMetricsName}\\b`)),
     // A rule that selects some jobs, or counts their targets, may not fire for the target in question
     up: nameOf(/^\s*up(\{job!="[^"]*"\})?\s*==\s*0\s*$/),
+    byAbsentJob: new Map(
+      alerts.flatMap(({ name, expr }) => {
+        const job = absentJob.exec(expr)?.[1]
+        return job === undefined ? [] : [[job, name] as const]
+      }),
+    ),
   }
 }
 
@@ -70,9 +80,15 @@ export function blindSpotMetrics(records: readonly ReportedRecord[], alerts: Exi
   ]
 }
 
+function coveringAlert({ kind, labels, report }: ReportedRecord, alerts: ExistingAlerts): string | undefined {
+  if (kind === 'empty-job') return alerts.byAbsentJob.get(labelValue(labels, 'job'))
+  return report.alsoShownBy && alerts[report.alsoShownBy]
+}
+
 /** The entry's own labels are left out, because `job` and `instance` would collide with those of the scrape. */
-function metricLabels({ id, kind, sinceMs, report }: ReportedRecord, alerts: ExistingAlerts): Labels {
-  const coveredBy = report.alsoShownBy && alerts[report.alsoShownBy]
+function metricLabels(record: ReportedRecord, alerts: ExistingAlerts): Labels {
+  const { id, kind, sinceMs, report } = record
+  const coveredBy = coveringAlert(record, alerts)
   // Without `since`, a second site would not notify while the same jobs of a first one are silent
   const since = kind === 'silent-sender' && new Date(sinceMs).toISOString().replace(/\.\d+/, '')
   return labelsFromObject({

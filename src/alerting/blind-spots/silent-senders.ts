@@ -17,7 +17,7 @@ import type {
 import { isReported, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
 import { isTarget, senderMetrics, senderOf } from './sender-series.ts'
-import { replacedTargets, type Predecessor } from './successors.ts'
+import { replacedTargets, returnedPods, type Predecessor } from './successors.ts'
 
 export type SenderDependencies = Readonly<{
   records: BlindSpotRecords
@@ -97,6 +97,10 @@ export class SilentSenders {
     const alive = await this.#notePresent(allSenders, round)
     this.#readAllMs = round.nowMs
     if (!round.isSteady) return
+
+    const targets = known.filter((record) => isTarget(record) && alive.has(record.id))
+    const listed = known.filter(isReported).filter(({ id }) => !alive.has(id))
+    for (const record of returnedPods(listed, targets)) records.end(record)
 
     const missing = known.filter((record) => !isReported(record) && !alive.has(record.id))
     const lastSamples = await this.#lastSamples(missing, round)

@@ -1,49 +1,78 @@
 // Finds the targets that have been replaced. An agent writes no staleness markers for itself, or for what changes while
-// it restarts, so a rollout of agents or a new external label ends `up` just as a dead machine does. The difference is
-// that a similar target begins at about the same time.
-import { labelsKey, valuesKey, withoutLabels, type Labels } from '../../core/model/labels.ts'
+// it restarts, so a rollout of agents, a renamed job or a new external label ends `up` just as a dead machine does. The
+// difference is that a similar target begins at about the same time.
+import { labelPairs, labelsKey, labelValue, valuesKey, withoutLabels, type Labels } from '../../core/model/labels.ts'
 
+type Target = Readonly<{ labels: Labels }>
 export type Successor = Readonly<{ labels: Labels; firstSeenMs: number }>
 /** A successor that was first seen before `replacedFromMs` has run beside the target, and has not replaced it. */
 export type Predecessor = Readonly<{ labels: Labels; replacedFromMs: number }>
 
+const podNameLabels = ['pod', 'pod_name', 'kubernetes_pod_name', 'k8s_pod_name']
+const nodeLabels = ['node', 'kubernetes_node', 'k8s_node_name']
 /** The labels in which the pods of one workload usually differ. */
 const podLabels = new Set([
+  ...podNameLabels,
+  ...nodeLabels,
   'instance',
-  'pod',
-  'pod_name',
   'pod_ip',
   'pod_uid',
   'uid',
-  'kubernetes_pod_name',
-  'k8s_pod_name',
   'k8s_pod_uid',
   'pod_template_hash',
   'pod_template_generation',
   'controller_revision_hash',
   'container_id',
-  'node',
-  'kubernetes_node',
-  'k8s_node_name',
   'version',
   'app_kubernetes_io_version',
   'helm_sh_chart',
 ])
 
-/** Each successor replaces at most one target, and earlier ones in the list have priority. */
+const jobLabel = new Set(['job'])
+
+const isPod = ({ labels }: Target): boolean => podNameLabels.some((name) => labelValue(labels, name) !== '')
+const sameWorkload = ({ labels }: Target): string => labelsKey(withoutLabels(labels, podLabels))
+const sameButForJob = ({ labels }: Target): string => labelsKey(withoutLabels(labels, jobLabel))
+
+/**
+ * Pods may differ in any label, such as a commit hash. A value that a pod shares with an older target, such as the name
+ * of its cluster, is not of that kind, so pods are compared by those values.
+ */
+function sameSharedLabels(older: readonly Target[], tenantLabel: string): (pod: Target) => string {
+  const pairsOf = ({ labels }: Target) => Array.from(labelPairs(withoutLabels(labels, podLabels)), labelsKey)
+  const shared = new Set(older.flatMap(pairsOf))
+  return (pod) =>
+    labelsKey([
+      valuesKey(pod.labels, ['job', 'namespace', tenantLabel]),
+      ...pairsOf(pod).filter((pair) => shared.has(pair)),
+    ])
+}
+
+/**
+ * Each successor replaces at most one target, and earlier ones in the list have priority.
+ * @param successors all targets that are alive.
+ */
 export function replacedTargets(
   ended: readonly Predecessor[],
   successors: readonly Successor[],
   tenantLabel: string,
 ): Set<Predecessor> {
-  const sameTarget = ({ labels }: Successor | Predecessor) => valuesKey(labels, ['job', 'instance', tenantLabel])
-  const sameWorkload = ({ labels }: Successor | Predecessor) => labelsKey(withoutLabels(labels, podLabels))
+  const fromMs = ended.reduce((ms, { replacedFromMs }) => Math.min(ms, replacedFromMs), Infinity)
+  const older = successors.filter(({ firstSeenMs }) => firstSeenMs < fromMs)
+  const recent = successors.filter(({ firstSeenMs }) => firstSeenMs >= fromMs)
+  const sameTarget = ({ labels }: Target) => valuesKey(labels, ['job', 'instance', tenantLabel])
+  const comparisons = [
+    { keyOf: sameWorkload, targets: ended },
+    { keyOf: sameTarget, targets: ended },
+    { keyOf: sameButForJob, targets: ended },
+    { keyOf: sameSharedLabels(older, tenantLabel), targets: ended.filter(isPod) },
+  ]
 
   const replaced = new Set<Predecessor>()
-  const unused = new Set(successors.toSorted((a, b) => a.firstSeenMs - b.firstSeenMs))
-  for (const keyOf of [sameWorkload, sameTarget]) {
+  const unused = new Set(recent.sort((a, b) => a.firstSeenMs - b.firstSeenMs))
+  for (const { keyOf, targets } of comparisons) {
     const similar = Map.groupBy(unused, keyOf)
-    for (const target of ended) {
+    for (const target of targets) {
       if (replaced.has(target)) continue
       const candidates = similar.get(keyOf(target)) ?? []
       const index = candidates.findIndex(({ firstSeenMs }) => firstSeenMs >= target.replacedFromMs)
@@ -53,4 +82,20 @@ export function replacedTargets(
     }
   }
   return replaced
+}
+
+/**
+ * The listed pods whose workload has come back under other names, however late. While an older pod of the workload is
+ * alive, a new one says nothing of the listed one. Machines are left out, because one that is added a week later does
+ * not replace a dead one.
+ */
+export function returnedPods<Listed extends Target & Readonly<{ sinceMs: number }>>(
+  listed: readonly Listed[],
+  alive: readonly Successor[],
+): Listed[] {
+  const pods = listed.filter(isPod)
+  if (pods.length === 0) return []
+  const keyOf = (pod: Target): string => labelsKey([sameWorkload(pod), valuesKey(pod.labels, nodeLabels)])
+  const workloads = Map.groupBy(alive.filter(isPod), keyOf)
+  return pods.filter((pod) => workloads.get(keyOf(pod))?.every(({ firstSeenMs }) => firstSeenMs > pod.sinceMs))
 }

@@ -30,6 +30,8 @@ export interface Appender {
    * bytes are copied.
    */
   openBytes(labels: Uint8Array): SeriesHandle
+  /** Like `openBytes`, for a series that pauses while its sender is idle, so that its end says nothing. */
+  openSporadic?(labels: Uint8Array): SeriesHandle
   /**
    * Whether a limit has refused the series. Its samples are then dropped; to try again, release the handle and open
    * another one.

@@ -6,7 +6,7 @@ import type { Appender } from '../../../core/model/appender.ts'
 export class ReceiverAppender implements Appender {
   /** Called for each batch of received samples. */
   onSamples: () => void = () => {}
-  /** Called with the label bytes of each series that is opened. */
+  /** Called with the label bytes of each series that is opened, unless it is sporadic. */
   onSeries: (labels: Uint8Array) => void = () => {}
   #storage: Appender | null = null
 
@@ -22,6 +22,7 @@ export class ReceiverAppender implements Appender {
   admit = (): void => this.#storage?.admit?.()
   open: Appender['open'] = (labels, isExempt) => this.#connected().open(labels, isExempt)
   isRefused: Appender['isRefused'] = (handle) => this.#connected().isRefused(handle)
+  openSporadic: Appender['openBytes'] = (labels) => this.#connected().openBytes(labels)
   release: Appender['release'] = (handle) => this.#connected().release(handle)
 
   openBytes: Appender['openBytes'] = (labels) => {

@@ -6,8 +6,9 @@ import { listFaults, unscrapedTarget } from '../../../../src/alerting/blind-spot
 import { blindSpotMetrics, existingAlerts } from '../../../../src/alerting/blind-spots/listing.ts'
 import { BlindSpotRecords } from '../../../../src/alerting/blind-spots/records.ts'
 import { senderSeries } from '../../../../src/alerting/blind-spots/sender-series.ts'
+import { replacedTargets } from '../../../../src/alerting/blind-spots/successors.ts'
 import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
-import { labelsToObject } from '../../../../src/core/model/labels.ts'
+import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
 import { Scope } from '../../../../src/core/model/scope.ts'
 import { BlindSpots } from '../../../../src/server/blind-spots/list.ts'
 import { scrapeJobsOf } from '../../../../src/server/blind-spots/scrape-jobs.ts'
@@ -94,9 +95,49 @@ describe('a job', () => {
     expect(hive.pass(3, seeing(unknown, empty))).toEqual([{ job: 'j' }])
   })
 
+  it.each([
+    { expr: 'absent(up{job="j"})\n', coveredBy: 'Gone' },
+    { expr: 'absent(up{job="j"} == 1)', coveredBy: 'Gone' },
+    { expr: 'absent(up{job="other"})', coveredBy: undefined },
+    { expr: 'absent(up{job="j"}) and on () hour() > 8', coveredBy: undefined },
+  ])('without targets is covered by $expr: $coveredBy', ({ expr, coveredBy }) => {
+    const hive = hiveOf(1)
+    hive.pass(3, seeing(found))
+    hive.pass(3, seeing(empty))
+    const alerts = existingAlerts([{ rules: [{ kind: 'alert', name: 'Gone', expr }] }])
+    const [{ samples }] = blindSpotMetrics(hive.nodes[0].records.listed(), alerts)
+    expect(labelsToObject(samples[0].labels).covered_by).toBe(coveredBy)
+  })
+
   it('is not missed once its static targets are removed', () => {
     const { scrapeJobs } = configOf({ scrape_configs: [{ job_name: 'j', static_configs: [{ targets: [] }] }] })
     expect(scrapeJobsOf(scrapeJobs, { hasTargets: () => false }, {}).isConfigured(['job', 'j'])).toBe(false)
+  })
+})
+
+describe('a target that has ended without a marker', () => {
+  const machine = { job: 'node', instance: 'm', site: 'a' }
+  const pod = { job: 'pods', instance: 'old', pod: 'old', namespace: 'shop', site: 'a', commit: '1' }
+  const newPod = { ...pod, instance: 'new', pod: 'new', commit: '2' }
+
+  it.each([
+    { by: 'itself in a renamed job', ended: machine, next: { ...machine, job: 'hosts' }, isReplaced: true },
+    {
+      by: 'a machine of a new site',
+      ended: machine,
+      next: { ...machine, instance: 'n', site: 'c' },
+      isReplaced: false,
+    },
+    { by: 'a pod with a new value of any label', ended: pod, next: newPod, isReplaced: true },
+    { by: 'a pod of an older site', ended: pod, next: { ...newPod, site: 'b' }, isReplaced: false },
+    { by: 'a pod of another namespace', ended: pod, next: { ...newPod, namespace: 'blog' }, isReplaced: false },
+  ])('is replaced by $by: $isReplaced', ({ ended, next, isReplaced }) => {
+    const alive = [
+      { labels: labelsFromObject({ job: 'db', instance: 'db', site: 'b' }), firstSeenMs: 0 },
+      { labels: labelsFromObject(next), firstSeenMs: 20 },
+    ]
+    const replaced = replacedTargets([{ labels: labelsFromObject(ended), replacedFromMs: 10 }], alive, '')
+    expect(replaced.size > 0).toBe(isReplaced)
   })
 })
 

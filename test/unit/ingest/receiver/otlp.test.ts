@@ -1,5 +1,5 @@
 // Requests of OpenTelemetry, and what is stored of them.
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { PromhiveError } from '../../../../src/core/base/errors.ts'
 import { silentLogger } from '../../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../../src/core/base/metrics.ts'
@@ -233,6 +233,20 @@ describe('OTLP', () => {
     expect(written(appender)).toEqual(
       ['s_count{job="a"}', 's_sum{job="a"}', 's{job="a", quantile="0.99"}'].map((series) => `${series} stale@${nowMs}`),
     )
+  })
+
+  it.each([
+    { temporalities: [delta], isSporadic: true },
+    { temporalities: [delta, cumulative], isSporadic: false },
+    { temporalities: [cumulative], isSporadic: false },
+  ])('opens target_info as sporadic for the temporalities $temporalities: $isSporadic', async (one) => {
+    const { appender, send } = open({ deltas: 'keep' })
+    const openSporadic = vi.fn((labels: Uint8Array) => appender.openBytes(labels))
+    Object.assign(appender, { openSporadic })
+    const metrics = one.temporalities.map((temporality) => sumOf(`m${temporality}`, [point(1)], temporality))
+    await send(requestOf(resource, metrics))
+    expect(written(appender)).toContainEqual(expect.stringContaining('target_info'))
+    expect(openSporadic).toHaveBeenCalledTimes(one.isSporadic ? 1 : 0)
   })
 
   it('refuses deltas, keeps them, or adds them up', async () => {
