@@ -21,7 +21,7 @@ import {
   type Failure,
   type Success,
 } from './delivery-record.ts'
-import { OwnFailures, type FailedAttempts } from './own-failures.ts'
+import { OwnFailures, type FailedAttempts, type OwnFailure } from './own-failures.ts'
 
 export type IntegrationDeliveries = Readonly<{
   owner: ConfigOwner
@@ -42,7 +42,11 @@ export type DeliveryAttempt = Readonly<{
 }>
 
 /** `digest` is that of this node's settings; absent if it has never had the integration. */
-export type KeptDeliveries = Readonly<{ record: DeliveryRecord; digest?: number | null }>
+export type KeptDeliveries = Readonly<{
+  record: DeliveryRecord
+  digest?: number | null
+  ownFailure?: OwnFailure | undefined
+}>
 
 /** An integration of a running configuration. */
 type Configured = Pick<IntegrationDeliveries, 'owner' | 'receiver' | 'integration'> &
@@ -62,7 +66,7 @@ export class DeliveryLog implements GossipedState {
   readonly #byOwner = new Map<ConfigOwner, ReadonlyMap<string, Configured>>()
   /** Also has the integrations of replaced configurations, whose last requests may still be running. */
   readonly #byReceiver = new WeakMap<Receiver, Configured>()
-  readonly #ownFailures = new OwnFailures()
+  readonly #ownFailures = new OwnFailures(() => this.onChange(false))
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock
@@ -92,7 +96,7 @@ export class DeliveryLog implements GossipedState {
     )
   }
 
-  /** The integrations whose last attempt in this process has failed. `list` hides these once another node delivers. */
+  /** The integrations whose last attempt on this node has failed. `list` hides these once another node delivers. */
   ownFailures(): (FailedAttempts & Readonly<{ name: string; isDeliveredByOthers: boolean }>)[] {
     const configured = [...this.#byOwner.values()].flatMap((all) => [...all.values()])
     return configured.flatMap(({ key, owner, receiver, integration }) => {
@@ -239,12 +243,15 @@ export class DeliveryLog implements GossipedState {
 
   /** What must outlive the process. */
   kept(): [string, KeptDeliveries][] {
-    return [...this.#kept]
+    return Array.from(this.#kept, ([key, one]) => [key, { ...one, ownFailure: this.#ownFailures.get(key) }])
   }
 
   /** To be called before the first `configure`. */
   restore(kept: Iterable<readonly [string, KeptDeliveries]>): void {
-    for (const [key, one] of kept) this.#kept.set(key, one)
+    for (const [key, { ownFailure, ...one }] of kept) {
+      this.#kept.set(key, one)
+      if (ownFailure !== undefined) this.#ownFailures.restore(key, ownFailure)
+    }
   }
 }
 

@@ -83,6 +83,20 @@ test('a message that the receiver rejects from each node in turn is forgotten wh
   expect([first.log.ownFailures(), second.log.ownFailures()]).toEqual([[], []])
 })
 
+test.each(['old', 'new'])('a restart with the %s token keeps or ends the failure of a node', async (token) => {
+  const disk = simulatedDisk(seededRng(1))
+  const a = node(undefined, disk)
+  const b = node(a.clock)
+  a.refuse()
+  await a.clock.advance(1_000)
+  b.log.begin(b.receiver).succeeded()
+  exchange(a, b)
+  await a.clock.advance(60_000)
+
+  const failure = { name: 'team/webhook[0]', sinceMs: 1e12, atMs: 1e12, isDeliveredByOthers: true }
+  expect(node(a.clock, disk, token).log.ownFailures()).toEqual(token === 'old' ? [failure] : [])
+})
+
 test.each(['a test', 'a new token'])('%s ends the failure of a node', (repair) => {
   const { log, receiver, reload, refuse } = node()
   refuse()
