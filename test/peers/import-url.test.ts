@@ -53,16 +53,17 @@ async function startSource(): Promise<Server> {
 
 /** `change` gets each response with samples. */
 async function startProxy(target: string, change: (body: Buffer) => Buffer): Promise<string> {
-  const proxy = createServer(async (request, response) => {
+  const forward = async (request, response) => {
     if (request.method !== 'POST') return response.writeHead(404).end()
     const sent = { method: 'POST', headers: readRequestHeaders, body: await buffer(request) }
     const original = await fetch(target + request.url, sent)
     const body = Buffer.from(await original.arrayBuffer())
     response.writeHead(original.status, { 'content-type': original.headers.get('content-type')! })
     return response.end(body.length > 0 ? change(body) : body)
-  })
+  }
+  const proxy = createServer((request, response) => void forward(request, response))
   await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve))
-  onTestFinished(() => void proxy.close().closeAllConnections())
+  onTestFinished(() => proxy.close().closeAllConnections())
   return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
 }
 

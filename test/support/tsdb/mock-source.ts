@@ -36,7 +36,7 @@ export class MockSource {
     const source = new MockSource(series)
     const server = createServer((request, response) => void source.#respond(request, response))
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-    onTestFinished(() => void server.close().closeAllConnections())
+    onTestFinished(() => server.close().closeAllConnections())
     source.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     return source
   }
