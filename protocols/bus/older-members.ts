@@ -71,6 +71,8 @@ export const firstFormats = {
   localTargetLists: 8,
   /** All newer nodes check for silent senders, because such a node may own that task. */
   blindSpots: 8,
+  /** `join` refuses a machine with old samples, because such a node applies retention rules to imports at once. */
+  arrivals: 8,
 } as const
 export type Capability = keyof typeof firstFormats
 
@@ -129,6 +131,12 @@ export function upgradeForDenseBlocks(table: ClusterTable): string | null {
 export function upgradeForRetentionRules(table: ClusterTable): string | null {
   const names = membersWithout(table, 'retentionRules').map(({ name }) => name)
   return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.9.0: ${names.join(', ')}`
+}
+
+/** What the operator must do before imported samples get the delay of retention rules on all nodes; null if nothing. */
+export function upgradeForArrivals(table: ClusterTable): string | null {
+  const names = membersWithout(table, 'arrivals').map(({ name }) => name)
+  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.10.0: ${names.join(', ')}`
 }
 
 /**

@@ -1,27 +1,67 @@
 // Says before a join what the hive's retention will remove of the samples that this machine already has.
 import { resolve } from 'node:path'
+import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
+import { upgradeForArrivals } from '../../../protocols/bus/older-members.ts'
 import { smallest } from '../../core/base/extremes.ts'
+import { printDuration } from '../../core/model/duration.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
-import { removalWarnings } from '../../storage/retention/stated-retention.ts'
+import { removalWarnings, type StatedRetention } from '../../storage/retention/stated-retention.ts'
 import { readableMetas } from '../../storage/offline/export/block-sources.ts'
+import type { BlockMeta } from '../../storage/tsdb/block/meta.ts'
 import { serviceRetention } from '../init/service-retention.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
 import { dataOf, type NodeService } from './node-service.ts'
 
-/** @param flags those of the new service. */
-export function broughtSampleWarnings(flags: ServeFlags, fetched: MemberFiles, { host, files }: NodeService): string[] {
+export type BroughtSamples = Readonly<{
+  /** Why the hive would remove some of them before anybody can react; null if it would not. */
+  problem: string | null
+  warnings: readonly string[]
+}>
+
+/** `flags` are those of the new service. */
+type Hive = Readonly<{ flags: ServeFlags; fetched: MemberFiles; table: ClusterTable }>
+
+const dayMs = 86_400_000
+
+export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, files }: NodeService): BroughtSamples {
   const metas = readableMetas(host.disk, files.locate(dataOf(flags)))
-  if (metas.length === 0) return []
+  if (metas.length === 0) return { problem: null, warnings: [] }
 
   const sent = [...fetched.files, ...(fetched.outside?.files ?? [])]
   const readFile = (path: string): Uint8Array => {
     const file = sent.find((one) => resolve(serviceDirectory, one.path) === path)
     return file === undefined ? files.readFile(path) : contentOf(file)
   }
-  const addition = { oldestMs: smallest(metas.map(({ minTime }) => minTime)), nowMs: host.clock.nowMs() }
-  return removalWarnings(serviceRetention(flags, readFile), addition, 'hive').map(
-    (warning) => `this machine brings samples of its own. ${oneLine(warning)}`,
-  )
+  const retention = serviceRetention(flags, readFile)
+  const nowMs = host.clock.nowMs()
+  const addition = { oldestMs: smallest(metas.map(({ minTime }) => minTime)), nowMs }
+  return {
+    problem: immediateLoss(metas, retention, table, nowMs),
+    warnings: removalWarnings(retention, addition, 'hive').map(
+      (warning) => `this machine brings samples of its own. ${oneLine(warning)}`,
+    ),
+  }
+}
+
+function immediateLoss(
+  metas: readonly BlockMeta[],
+  { timeMs, rules }: StatedRetention,
+  table: ClusterTable,
+  nowMs: number,
+): string | null {
+  const ageMs = nowMs - smallest(metas.map(({ minTime }) => minTime))
+  const brought = `this machine has samples that are ${Math.floor(ageMs / dayMs)} days old`
+  // A server with the same retention that has just been stopped may have a block that has expired since
+  if (timeMs > 0 && metas.some(({ maxTime }) => nowMs - maxTime > timeMs + dayMs))
+    return (
+      `${brought}, and the hive would at once remove those older than ${printDuration(timeMs)}, ` +
+      'so raise its retention on all nodes'
+    )
+
+  const upgrade = upgradeForArrivals(table)
+  const isRemovedByRules = rules.some((rule) => (timeMs === 0 || rule.timeMs < timeMs) && ageMs > rule.timeMs)
+  if (upgrade === null || !isRemovedByRules) return null
+  return `${brought}, to which older nodes would apply the retention rules without a delay, so ${upgrade}`
 }

@@ -38,7 +38,10 @@ export function joinCommand(io: ToolIo): Command {
     .option('--secret-file <file>', 'read the secret from this file')
     .option('--yes', 'give an installed blackbox exporter the settings of the hive without asking')
     .addOption(copyInto())
-    .option('--force', 'join even if this machine lacks files, or cannot reach targets or receivers')
+    .option(
+      '--force',
+      'join even if this machine lacks files, cannot reach targets or receivers, or would lose old samples',
+    )
     .option('--no-wait', 'do not wait until the copies are complete')
     .action(async (member: string, flags: JoinFlags) => {
       const { join } = await import('./join.ts')

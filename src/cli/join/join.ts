@@ -26,7 +26,7 @@ import { isFree } from '../../core/ports/node/net/free-port.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { blackbox, createServiceUser, unitFiles } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
-import { broughtSampleWarnings } from './brought-samples.ts'
+import { checkBroughtSamples } from './brought-samples.ts'
 import { joinedEnvironment } from './joined-environment.ts'
 import type { MachineFiles } from './machine-files.ts'
 import { contentOf, fetchFiles, remainingProblems, type MemberFiles } from './member-files.ts'
@@ -39,7 +39,10 @@ import { creatableLogs, unitSettingsFor } from './unit-access.ts'
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { parsePeerAddress } from '../../../cluster/generations/addresses.ts'
 
-/** `yes` skips the question about the blackbox exporter, and `force` accepts missing files and unreachable servers. */
+/**
+ * `yes` skips the question about the blackbox exporter. `force` accepts missing files, unreachable servers, and the
+ * loss of this machine's old samples.
+ */
 export type JoinFlags = NodeChoices & OutsideOptions & Readonly<{ secretFile?: string; force?: true; wait: boolean }>
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot join: ${why}`)
@@ -169,7 +172,9 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   // These may explain the problems below
   for (const warning of environment.warnings) io.printError(`Warning: ${warning}.`)
 
+  const brought = checkBroughtSamples({ flags: flagsOf(words), fetched, table: tableOf(introduction) }, service)
   const problems = [
+    brought.problem,
     ...plan.problems,
     ...remainingProblems(fetched, plan.writes, files),
     await unreachedTargets(endpoints, tester),
@@ -180,7 +185,7 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
     io.printError(`Warning: ${problem}.`)
   }
   for (const warning of plan.warnings) io.printError(`Warning: ${warning}.`)
-  for (const warning of broughtSampleWarnings(flagsOf(words), fetched, service)) io.printError(`Warning: ${warning}`)
+  for (const warning of brought.warnings) io.printError(`Warning: ${warning}`)
   return { fetched, outside: plan.writes, words, environment }
 }
 

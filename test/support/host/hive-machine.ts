@@ -3,7 +3,7 @@
 import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { onTestFinished } from 'vitest'
 import { peerCredentials } from '../../../cluster/nats/managed/certificates.ts'
-import { encodeTable } from '../../../protocols/bus/cluster-table.ts'
+import { encodeTable, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import type { Endpoint, ServiceConfiguration } from '../../../protocols/bus/member-messages.ts'
 import { serviceArguments } from '../../../src/cli/init/local-service.ts'
 import { invite } from '../../../src/cli/join/invite.ts'
@@ -25,7 +25,7 @@ import { ownAccount } from './systemd.ts'
 
 export type HiveMachine = Awaited<ReturnType<typeof hiveMachine>>
 
-const table = encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 3, nodes: [], rows: [], work: [] })
+const table = { format: 1, revision: 1, hive: '', secret: '', copies: 3, rows: [], work: [] }
 const takenPorts = new Set<number>()
 
 export async function hiveMachine(name: string) {
@@ -47,6 +47,8 @@ export async function hiveMachine(name: string) {
     /** The variables of the service's process, and what it wants a new machine to test. */
     environment: {} as Record<string, string>,
     endpoints: [] as Endpoint[],
+    /** The members in the table that the service sends. */
+    nodes: [] as ClusterNode[],
     send: (configuration: ServiceConfiguration) => configuration,
   }
 
@@ -78,7 +80,7 @@ export async function hiveMachine(name: string) {
       state.send(readConfiguration(flags, loadedFiles, { root, environment: state.environment })),
     )
     port.handle('endpoints', () => state.endpoints)
-    respondAsHealthyNode(port, name)
+    respondAsHealthyNode(port, name, () => state.nodes)
     await port.listen()
     return () => port.close()
   })
@@ -116,10 +118,10 @@ export async function hiveMachine(name: string) {
   }
 }
 
-function respondAsHealthyNode(port: PeerPort, name: string): void {
+function respondAsHealthyNode(port: PeerPort, name: string, nodes: () => ClusterNode[]): void {
   port.handle('introduce', () => ({
     greeting: { contacts: [] },
-    table: String(Buffer.from(table)),
+    table: String(Buffer.from(encodeTable({ ...table, nodes: nodes() }))),
     hasQuorum: true,
     alive: [],
     release: buildInfo.version,

@@ -272,19 +272,38 @@ describe('join', { timeout }, () => {
     },
   )
 
-  it("says what the hive's retention will remove of this machine's samples", async () => {
+  async function bringingSamples(days: number) {
     const path = '/etc/promhive/retention.yml'
     const files = {
       [path]: 'rules: [{ match: up, time: 1y }, { time: 30d }]',
       [mainFile]: 'storage: { tsdb: { retention: { time: 1y } } }',
     }
     const { first, second } = await twoMachines({ words: [`--storage.retention.file=${path}`], files })
-    const samples = [[second.host.clock.nowMs() - 400 * 86_400_000, 1]]
+    const samples = [[second.host.clock.nowMs() - days * 86_400_000, 1]]
     writeBlock(second.host.disk, `${second.root}/var/lib/promhive`, [{ labels: { __name__: 'orders' }, samples }])
-    await second.join(first)
+    return { first, second }
+  }
+
+  it("needs --force if the hive's retention would remove this machine's samples at once", async () => {
+    const { first, second } = await bringingSamples(400.5)
+    await expect(second.join(first)).rejects.toThrow(/400 days old.*older than 1y.*--force/)
+    expect(second.words()).toBeNull()
+
+    await second.join(first, { force: true })
     expect(second.state.output).toMatch(
       /retention is 1y.*\n.*2d after it has found them: all other series from .*30d[^]*passed all checks/,
     )
+  })
+
+  it('brings samples that are too old for a rule only once all members give them the delay', async () => {
+    const { first, second } = await bringingSamples(365.5)
+    const node = { number: 1, name: 'first', zone: '', address: 'http://127.0.0.1:1', state: 'member' }
+    first.state.nodes = [{ ...node, reads: 7 }]
+    await expect(second.join(first)).rejects.toThrow(/without a delay.*before 0\.10\.0: first/)
+
+    first.state.nodes = [{ ...node, reads: 8 }]
+    await second.join(first)
+    expect(second.state.output).toContain('2d after it has found them')
   })
 
   it('writes to an unusual directory only with consent', async () => {
