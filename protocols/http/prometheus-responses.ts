@@ -173,7 +173,7 @@ export type RuntimeInfoData = Readonly<{
   GOGC: string
   GODEBUG: string
   storageRetention: string
-  /** Where time zones come from. Only Promhive has this, from 0.10 on. */
+  /** Where time zones come from. Only with the parameter `time_zone_data`, from release 0.10 on. */
   timeZoneData?: string
 }>
 export type BuildInfoData = Readonly<{

@@ -5,6 +5,7 @@ rules:
     src/core/base,
     src/core/model,
     protocols/bus,
+    protocols/http/deliveries.ts,
     protocols/http/value-label.ts,
     protocols/http/similar-names.ts,
     src/promql,

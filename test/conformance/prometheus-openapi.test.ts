@@ -159,9 +159,10 @@ describe.skipIf(!here)('our document has what Prometheus has', () => {
       const own = documents[version]
       const { 'get /targets/overview': overview, 'get /targets/discovery': discovery, ...shared } = asked(own)
       expect([overview, discovery]).not.toContain(undefined)
-      // Parameters of VictoriaMetrics that we accept too
+      // Parameters of VictoriaMetrics that we accept too, and one of our own
       const added = {
         'get /status/tsdb': ['focusLabel', 'match[]', 'topN'],
+        'get /status/runtimeinfo': ['time_zone_data'],
         'get /query_range': ['nocache'],
         'post /query_range': ['nocache'],
       }

@@ -75,7 +75,7 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
       if (suggestedRule !== undefined) io.print('  No rule alerts on this list. The overview offers one.')
     }
 
-    const { timeZoneData } = await get<RuntimeInfoData>('/api/v1/status/runtimeinfo')
+    const { timeZoneData } = await get<RuntimeInfoData>('/api/v1/status/runtimeinfo', { time_zone_data: '1' })
     if (timeZoneData !== undefined) io.print(`Time zone data: ${oneLine(timeZoneData)}`)
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot get the status of ${url}: ${messageOf(thrown)}`, {}, thrown)

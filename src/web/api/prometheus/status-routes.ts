@@ -124,9 +124,10 @@ function processRoutes({ backend: { status }, options }: Edge): ApiRoute[] {
         tag: 'status',
         id: 'get-status-runtimeinfo',
         summary: 'The process',
+        parameters: [parameter('time_zone_data', 'With 1, adds the field timeZoneData.', integer, 1)],
         response: json('StatusRuntimeInfoOutputBody', ref('RuntimeInfo')),
       },
-      handler: async () => {
+      handler: async ({ form }) => {
         const info = await status.runtimeInfo()
         const data: RuntimeInfoData = {
           startTime: timeText(info.startTimeMs),
@@ -142,7 +143,8 @@ function processRoutes({ backend: { status }, options }: Edge): ApiRoute[] {
           GOGC: info.gogc,
           GODEBUG: info.godebug,
           storageRetention: info.storageRetention,
-          timeZoneData: describeZoneData(),
+          // Only on request, because the schema of Prometheus allows no further field
+          ...(form.first('time_zone_data') === '1' && { timeZoneData: describeZoneData() }),
         }
         return success(data)
       },

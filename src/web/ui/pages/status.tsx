@@ -22,7 +22,7 @@ import { tag } from './overview/combined-query.ts'
 import styles from './status/server-queries.module.css'
 
 export default function StatusPage() {
-  const info = useApi<RuntimeInfoData>('api/v1/status/runtimeinfo', {}, 15_000).answer?.data
+  const info = useApi<RuntimeInfoData>('api/v1/status/runtimeinfo', { time_zone_data: '1' }, 15_000).answer?.data
   const build = useApi<BuildInfoData>('api/v1/status/buildinfo').answer?.data
   const flags = useFlags()
   const hasSamples = flags !== null && flags['agent'] !== 'true'
