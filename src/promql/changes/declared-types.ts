@@ -3,9 +3,10 @@ import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
 import { metricTypeLabel, type MetricType } from '../../core/model/metadata.ts'
 
 export type DeclaredKind = 'counter' | 'gauge'
-export type Declaration = Readonly<{ job: string; metric: string; type: MetricType }>
+/** `job` is null for a sender, which declares a type for the series of all its jobs. */
+export type Declaration = Readonly<{ job: string | null; metric: string; type: MetricType }>
 
-/** Plain data. Only a metric about which jobs disagree has an entry for each job. */
+/** Plain data. Entries have a job only if jobs disagree. An entry without one applies to all other jobs. */
 export type DeclaredTypes = readonly (readonly [metric: string, kind: DeclaredKind, job?: string])[]
 
 /** The encoded size of an entry besides its texts. */
@@ -28,7 +29,7 @@ export function declaredTypesOf(declarations: readonly Declaration[], characters
     }
     for (const [job, ofJob] of Map.groupBy(all, (one) => one.job)) {
       const kind = commonKind(ofJob)
-      if (kind !== null) entries.push([metric, kind, job])
+      if (kind !== null) entries.push(job === null ? [metric, kind] : [metric, kind, job])
     }
   }
 
@@ -56,6 +57,9 @@ export function kindLookup(types: DeclaredTypes): (labels: Labels) => DeclaredKi
     // The parts of a summary also have its type as their label
     const labelled = labelValue(labels, metricTypeLabel)
     if (labelled === 'counter' || labelled === 'gauge') return labelled
-    return byMetric.get(name)?.find(([, , job]) => job === undefined || job === labelValue(labels, 'job'))?.[1] ?? null
+
+    const entries = byMetric.get(name) ?? []
+    const ofJob = entries.find(([, , job]) => job === labelValue(labels, 'job'))
+    return (ofJob ?? entries.find(([, , job]) => job === undefined))?.[1] ?? null
   }
 }

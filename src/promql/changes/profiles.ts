@@ -17,7 +17,7 @@ import { stepAt, type Comparison } from './comparison.ts'
 import { kindLookup, type DeclaredKind, type DeclaredTypes } from './declared-types.ts'
 import { upperBoundsOf, writeCumulativeCounts } from './native-buckets.ts'
 import { baselineLevelsMin, scoreMin, scoreOf } from './score.ts'
-import { isClock, isCounter, mayBeCounter, mayCountRareEvents } from './series-kinds.ts'
+import { fitsDeclaredCounter, isClock, isCounter, mayBeCounter, mayCountRareEvents } from './series-kinds.ts'
 
 /**
  * What the levels are. `sum`, `count` and `bucket` are the rates of a histogram's or summary's parts, under its own
@@ -125,7 +125,8 @@ class Profiler {
     }
 
     // A supposed part is also judged by itself, because it may be a gauge such as `thread_count`
-    const isRate = declared === null ? isCounter(name, samples, baselineLength) : declared === 'counter'
+    const isDeclaredCounter = declared === 'counter' && fitsDeclaredCounter(name, samples)
+    const isRate = declared === null ? isCounter(name, samples, baselineLength) : isDeclaredCounter
     if (isRate) this.#setRates(samples)
     else this.#setAverages(samples)
 
@@ -133,7 +134,7 @@ class Profiler {
     const standsOut = presence !== 'continued' || (score ?? 0) >= scoreMin
     const isUntypedValue = this.#options !== undefined && declared === null && !isRate && score !== null
     if (!standsOut && !(isUntypedValue && mayCountRareEvents(name, samples, baselineLength))) return
-    if (isClock(name, samples, baselineLength, declared === 'counter')) return
+    if (isClock(name, samples, baselineLength, isDeclaredCounter)) return
     this.#keep(labels, isRate ? 'rate' : standsOut ? 'value' : 'events', presence)
   }
 

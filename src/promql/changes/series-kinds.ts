@@ -33,6 +33,13 @@ export function isCounter(name: string, samples: SampleColumns, baselineLength: 
 }
 
 /**
+ * Whether a series that is declared as a counter is one. OpenMetrics declares a counter without its `_total`, which can
+ * be the name of a gauge: Go programs have both `go_memstats_alloc_bytes` and `go_memstats_alloc_bytes_total`.
+ */
+export const fitsDeclaredCounter = (name: string, samples: SampleColumns): boolean =>
+  hasCounterName(name) || mayBeCounter(samples)
+
+/**
  * Whether a whole number was constant in the baseline, and has only risen since. It may count rare events, such as OOM
  * kills, of which one matters however many there were before.
  */

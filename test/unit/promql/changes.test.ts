@@ -28,7 +28,7 @@ function changesOf(
   }
 
   const selectors = match.map((text) => parseMetricSelector(text).matchers)
-  const declarations = declared.map(([metric, type, job = '']) => ({ metric, type, job }))
+  const declarations = declared.map(([metric, type, job = null]) => ({ metric, type, job }))
   const { query, ranking, timeMs } = changesQuery({
     ...times,
     selectors,
@@ -143,6 +143,7 @@ it.each([
   ['counter', 'ifInErrors 40000x29 41800+1800x9', ['ifInErrors the rate rose from 0 to 30']],
   ['counter', 'in_bytes 8e11+60x29 800000003000+1260x9', ['in_bytes the rate rose from 1 to 21']],
   ['counter', 'idle 0+60x29 1743+3x9', ['idle the rate fell from 1 to 0.05']],
+  ['counter', `alloc_bytes ${alternating(10, 8, 15)} 90x9`, ['alloc_bytes rose from 9 to 90']],
   ['gauge', 'workers_total 6x29 0x9', ['workers_total fell from 6 to 0']],
   ['gauge', 'replicas_total 3x29 1x9', ['replicas_total fell from 3 to 1']],
   ['gauge', 'size 1000x29 1010x9', []],
@@ -160,6 +161,15 @@ it('follows each job if jobs declare different types', () => {
     ['counter', 'rate'],
     ['gauge', 'value'],
   ])
+})
+
+it("follows a sender's type for jobs that have declared none", () => {
+  const declared = [
+    ['workers_total', 'gauge'],
+    ['workers_total', 'counter', 'scraped'],
+  ]
+  const lines = ['workers_total{job="written"} 6x29 0x9', 'workers_total{job="scraped"} 6x29 0x9']
+  expect(sentencesOf(lines, { declared })).toEqual(['workers_total fell from 6 to 0'])
 })
 
 describe('the ranking', () => {

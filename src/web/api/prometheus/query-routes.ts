@@ -109,7 +109,7 @@ export type ChangesQuery = QueryOptions &
     baselineMs: number
     isGrouped: boolean
     /** The types that targets and senders have declared. */
-    declarations: readonly Readonly<{ job: string; metric: string; type: MetricType }>[]
+    declarations: readonly Readonly<{ job: string | null; metric: string; type: MetricType }>[]
     /** The series of these targets rank after all others. */
     lastTargets: readonly Readonly<{ job: string; instance: string }>[]
     /** Whether the buckets of histograms are read too. */

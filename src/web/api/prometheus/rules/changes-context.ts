@@ -17,7 +17,7 @@ export async function changesContext(
     ...monitoringMetrics.map((metric) => targets.metadata(metric)),
   ])
   const declarations = [...scraped, ...written].flatMap(({ target, entries }) =>
-    entries.map(({ metric, type }) => ({ job: labelValue(target, 'job'), metric, type })),
+    entries.map(({ metric, type }) => ({ job: labelValue(target, 'job') || null, metric, type })),
   )
 
   const own = monitoring
