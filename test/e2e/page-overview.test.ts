@@ -234,6 +234,11 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await list.getByText('promhive_blind_spot').first().waitFor()
     await expectAccessible(page)
     await screenshot(page, 'overview-blind-spot')
+    const viewport = page.viewportSize()
+    await page.setViewportSize({ width: 390, height: 900 })
+    await eventually(() => page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(390)
+    await screenshot(page, 'overview-blind-spot-phone', { fullPage: true })
+    await page.setViewportSize(viewport)
 
     await list.getByRole('button', { name: 'Dismiss' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Dismiss' }).click()
