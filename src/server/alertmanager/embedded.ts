@@ -30,6 +30,7 @@ export type EmbeddedAlertmanager = Readonly<{
   /** The servers to which its receivers connect. */
   receiverRoutes: (disk: Disk) => ServerRoute[]
   reload: () => Promise<void>
+  reloadZones: () => Promise<void>
   stop: () => Promise<void>
 }>
 
@@ -74,6 +75,7 @@ export function embeddedAlertmanager(
     receiverRoutes: (disk) =>
       server.alertmanager === null ? [] : receiverRoutes(server.alertmanager, destinations, disk),
     reload: () => server.reload(),
+    reloadZones: () => server.reloadZones(),
     stop: () => server.stop(),
   }
 }

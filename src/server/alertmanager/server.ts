@@ -363,6 +363,12 @@ export class AlertmanagerServer {
     }
   }
 
+  /** Reads only the time zones again. Never rejects. */
+  async reloadZones(): Promise<void> {
+    reloadZones()
+    await this.#open?.schedules.replan()
+  }
+
   /** For the rules of the server that contains this Alertmanager. Null before the start. */
   get own(): OpenAlertmanager['own'] {
     const own = this.#open?.own ?? null

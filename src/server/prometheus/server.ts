@@ -533,7 +533,11 @@ export class Server {
       allCountTargets: () => hiveSupports(member?.hive ?? null, 'targetCounts'),
       startTimeMs: this.#shared.startTimeMs,
       state: () => this.#state,
-      reload: () => this.reload(),
+      reload: async () => {
+        // Time zones belong to the whole process, whereas the Alertmanager's configuration belongs to its own port
+        await this.#deps.alertmanager?.reloadZones()
+        await this.reload()
+      },
       quit: onQuit,
       loaded: () => configuration.effective,
       history: () => this.#historyOverview(),
