@@ -18,6 +18,8 @@ export type ReceiverCheckDependencies = Readonly<{
   /** The routes in use, perhaps with duplicates. */
   routes: () => readonly ServerRoute[]
   failures: () => readonly OwnFailure[]
+  /** Called when a closed route opens, which is taken to be the cause of the failures until then. */
+  endFailures: () => void
   tester: RouteTester
   clock: Clock
 }>
@@ -38,8 +40,6 @@ export class ReceiverCheck {
   readonly #closed = new Set<string>()
   /** When the last test of all routes began, by the wall clock; null if none has ended. */
   #allTestedMs: number | null = null
-  /** When a closed route last opened, by the wall clock. */
-  #reopenedMs = -Infinity
   #testOfAll: Promise<void> | null = null
 
   constructor(deps: ReceiverCheckDependencies) {
@@ -53,11 +53,9 @@ export class ReceiverCheck {
 
   get status(): ReceiverStatus {
     const nowMs = this.#deps.clock.nowMs()
-    // A failure from before a route opened is taken to be caused by that route
-    const sinceMs = Math.max(this.#reopenedMs, nowMs - failureShownForMs)
     const failingReceivers = this.#deps
       .failures()
-      .filter(({ atMs }) => atMs > sinceMs)
+      .filter(({ atMs }) => nowMs - atMs < failureShownForMs)
       .map(({ name, atMs, isDeliveredByOthers }) => ({
         name,
         failedSecondsAgo: Math.max(0, Math.round((nowMs - atMs) / 1000)),
@@ -122,7 +120,7 @@ export class ReceiverCheck {
   }
 
   async #test(route: ServerRoute): Promise<boolean> {
-    const { tester, clock } = this.#deps
+    const { tester, clock, endFailures } = this.#deps
     const key = JSON.stringify(route)
     if (!(await tester.isOpen(route))) {
       this.#closed.add(key)
@@ -130,7 +128,7 @@ export class ReceiverCheck {
     }
 
     this.#openMs.set(key, clock.monotonicMs())
-    if (this.#closed.delete(key)) this.#reopenedMs = clock.nowMs()
+    if (this.#closed.delete(key)) endFailures()
     return true
   }
 }

@@ -33,7 +33,8 @@ export async function watchSetup(
   }
 
   const failures = () => alertmanager?.running()?.deliveries.ownFailures() ?? []
-  const receivers = new ReceiverCheck({ ...deps, routes, failures })
+  const endFailures = () => alertmanager?.running()?.deliveries.endOwnFailures()
+  const receivers = new ReceiverCheck({ ...deps, routes, failures, endFailures })
   const isBucketDirectory = await hasFilesystemBucket(settings, disk)
   return { warnings: new SetupWarnings({ ...deps, receivers, isBucketDirectory }), receivers }
 }

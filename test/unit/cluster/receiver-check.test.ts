@@ -41,7 +41,8 @@ function checkWith(closed, { yaml = text, environment = {}, failures = [] } = {}
   const alertmanager = { config: configOf(yaml), saved: new Map([['team', configOf(savedText)]]) }
   const disk = { read: () => utf8Bytes('http://[::1]:2525/secret\r\n') }
   const routes = () => receiverRoutes(alertmanager, new Destinations(['http://127.0.0.1:9093']), disk)
-  const check = new ReceiverCheck({ routes, failures: () => failures, tester: { proxyOf, isOpen }, clock })
+  const endFailures = () => void failures.splice(0)
+  const check = new ReceiverCheck({ routes, failures: () => failures, endFailures, tester: { proxyOf, isOpen }, clock })
   return { check, clock, dialed }
 }
 

@@ -108,6 +108,10 @@ export class DeliveryLog implements GossipedState {
     })
   }
 
+  endOwnFailures(): void {
+    for (const key of this.#kept.keys()) this.#ownFailures.end(key)
+  }
+
   /** Saved receivers are left out, because their names belong to tenants. */
   metrics(): MetricFamily[] {
     const samples = this.list()
@@ -171,8 +175,9 @@ export class DeliveryLog implements GossipedState {
       succeeded: ({ isTest } = { isTest: false }) => {
         const current = this.#current(receiver)
         if (current === null) return
+        const isRecovery = this.#ownFailures.get(current.key) !== undefined
         this.#ownFailures.end(current.key)
-        this.#publish(current.key, afterSuccess(current.record, { atMs: this.#clock.nowMs(), isTest }))
+        this.#publish(current.key, afterSuccess(current.record, { atMs: this.#clock.nowMs(), isTest, isRecovery }))
       },
       failed: (message, { hasGivenUp } = { hasGivenUp: false }) => {
         const current = this.#current(receiver)

@@ -9,6 +9,9 @@
 
 export type Success = Readonly<{ atMs: number; isTest: boolean }>
 
+/** `isRecovery`: the previous attempt of the same node had failed. */
+type SharedSuccess = Success & Readonly<{ isRecovery?: boolean }>
+
 export type Failure = Readonly<{
   /** The first and the last failed attempt. */
   sinceMs: number
@@ -20,7 +23,7 @@ export type Failure = Readonly<{
 }>
 
 export type DeliveryRecord = Readonly<{
-  success: (Success & Readonly<{ order: number }>) | null
+  success: (SharedSuccess & Readonly<{ order: number }>) | null
   /** `digest` identifies the settings with which the last attempt was made. */
   failure: (Failure & Readonly<{ firstOrder: number; order: number; digest: number | null }>) | null
   /** The order of the last success or change. Failures that began until then are over. */
@@ -40,7 +43,7 @@ function nextOrder({ failure, clearedOrder }: DeliveryRecord, nowMs: number): nu
   return Math.max(nowMs, (failure?.order ?? -Infinity) + 1, (clearedOrder ?? -Infinity) + 1)
 }
 
-export function afterSuccess(record: DeliveryRecord, success: Success): DeliveryRecord {
+export function afterSuccess(record: DeliveryRecord, success: SharedSuccess): DeliveryRecord {
   const order = nextOrder(record, success.atMs)
   return { success: { ...success, order }, failure: null, clearedOrder: order }
 }

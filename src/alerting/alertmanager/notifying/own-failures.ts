@@ -32,7 +32,10 @@ export class OwnFailures {
     this.#onChange()
   }
 
-  /** If other nodes have failed too, the receiver itself was down, and any node's success ends the failure. */
+  /**
+   * If another node has failed too and then succeeds, the receiver itself was down, and the failure ends. The success
+   * of a node that has not failed is no such evidence: the receiver may accept only that node.
+   */
   notePeerRecord(key: string, { failure, success }: DeliveryRecord): void {
     const own = this.#failures.get(key)
     if (own === undefined) return
@@ -41,7 +44,7 @@ export class OwnFailures {
     if (failure !== null && failure.atMs > own.atMs) {
       this.#failures.set(key, { ...own, hasPeerFailed: true })
       this.#onChange()
-    } else if (own.hasPeerFailed && success !== null && success.atMs > own.sinceMs) this.end(key)
+    } else if (own.hasPeerFailed && success?.isRecovery === true && success.atMs > own.sinceMs) this.end(key)
   }
 
   end(key: string): void {

@@ -83,6 +83,27 @@ test('a message that the receiver rejects from each node in turn is forgotten wh
   expect([first.log.ownFailures(), second.log.ownFailures()]).toEqual([[], []])
 })
 
+test('two nodes that the receiver refuses keep their failures when a third one delivers', async () => {
+  const a = node()
+  const [b, c] = [node(a.clock), node(a.clock)]
+  for (const attempt of [a.refuse, b.refuse, () => c.log.begin(c.receiver).succeeded()]) {
+    await a.clock.advance(15_000)
+    attempt()
+    for (const from of [a, b, c]) for (const to of [a, b, c]) to.log.merge(from.log.encode())
+  }
+  const failures = [{ isDeliveredByOthers: true }]
+  expect([a, b, c].map(({ log }) => log.ownFailures())).toMatchObject([failures, failures, []])
+})
+
+test('a failure that has ended because a route has opened does not return at a restart', async () => {
+  const { clock, disk, log, file, refuse } = node()
+  refuse()
+  await clock.advance(60_000)
+  log.endOwnFailures()
+  file.close()
+  expect(node(clock, disk).log.ownFailures()).toEqual([])
+})
+
 test.each(['old', 'new'])('a restart with the %s token keeps or ends the failure of a node', async (token) => {
   const disk = simulatedDisk(seededRng(1))
   const a = node(undefined, disk)
