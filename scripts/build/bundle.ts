@@ -10,6 +10,7 @@ import { rolldown, type InputOptions, type OutputChunk, type OutputOptions, type
 import { appendAll } from '../../src/core/base/append-all.ts'
 import { unicodeEscape } from '../../src/core/base/escapes.ts'
 import { encodePlaces } from '../../src/core/ports/node/source-places.ts'
+import { classList } from './class-list.ts'
 import { compile } from './compile.ts'
 import { buildUi } from './ui.ts'
 import { inputsOf } from '../../src/cli/build-inputs.js'
@@ -110,6 +111,7 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     },
     // In a bundle, no module is the main module
     transform: { define: { 'import.meta.main': 'false' } },
+    plugins: [classList],
   }
 
   const built = await rolldown({ ...input, logLevel: 'warn', checks: { eval: false } })

@@ -1,6 +1,7 @@
 // Triggers V8's garbage collection, without the process having been started with --expose-gc.
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { keepingCompiledCode } from './keep-compiled-code.ts'
 
 let collect: ((options?: object) => void) | undefined
 
@@ -25,7 +26,7 @@ export function collectGarbage(mode?: 'shrink'): void {
     collect = runInNewContext('globalThis.gc') as (() => void) | undefined
     setFlagsFromString('--no-expose-gc')
   }
-  if (mode === undefined) collect?.()
+  if (mode === undefined) keepingCompiledCode(() => collect?.())
   else if (getHeapStatistics().used_heap_size <= shrunkHeapBytesMax)
     collect?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
 }
