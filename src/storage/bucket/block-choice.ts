@@ -3,8 +3,8 @@
 // than none.
 // Source: thanos pkg/store/bucket.go, bucketBlockSet.getFor, which leaves the last gaps empty.
 //
-// Time alone does not show that one block can stand for another, because a block may have only late samples. Their
-// sources must show it.
+// A block does not replace another just because it covers the same time: it may have only late samples. So their
+// `sources`, the original blocks from which each was merged or downsampled, are compared too.
 import { appendAll } from '../../core/base/append-all.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { hasAll } from './duplicates.ts'
@@ -14,8 +14,9 @@ export type TimeRange = Readonly<{ startMs: number; endMs: number }>
 export type BlockPart = Readonly<{ block: HistoryBlock }> & TimeRange
 
 /**
- * @param blocks of one source.
- * @returns parts by start; they overlap where blocks have different samples of one time.
+ * @param blocks the blocks of one server.
+ * @returns the time ranges to read of each block, sorted by start. They overlap where blocks have different samples of
+ * the same time.
  */
 export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, resolutionMaxMs: number): BlockPart[] {
   const parts = blocks
@@ -47,9 +48,9 @@ export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, re
 }
 
 /**
- * Whether a block has all samples that another one has in their common time: it was made from that one, or it is a
- * finer block from which that one was made. A coarser block with fewer sources does not count, because late samples may
- * have been merged into the finer one since.
+ * Whether `block` has all samples of `other` in their common time: it was made from `other`, or it is a finer block
+ * from which `other` was made. A coarser block with fewer sources does not count, because late samples may have been
+ * merged into the finer one since.
  */
 function standsFor(block: HistoryBlock, other: HistoryBlock): boolean {
   return (
@@ -65,7 +66,7 @@ export function overlap(a: TimeRange, b: TimeRange): TimeRange | null {
   return startMs <= endMs ? { startMs, endMs } : null
 }
 
-/** The parts of a range outside of the `taken` ranges. @param taken within the range, by start. */
+/** The parts of a range outside of the `taken` ranges. @param taken within the range, sorted by start. */
 export function without(range: TimeRange, taken: readonly TimeRange[]): TimeRange[] {
   const left: TimeRange[] = []
   let from = range.startMs

@@ -43,7 +43,10 @@ export function readCatalog(disk: Disk, path: string): KnownBlock[] {
   }
 }
 
-/** Addresses of the buckets that a data directory has listed; '' for none. They decide where its deletions apply. */
+/**
+ * Addresses of the buckets that a data directory has listed; '' for none. They decide to which bucket its deletions of
+ * series apply.
+ */
 export type UsedBuckets = Readonly<{
   last: string
   /** The last one under a release before 0.8. Those releases did not record for which bucket a deletion was made. */
@@ -56,7 +59,10 @@ const serversShape = object({
   used: withDefault<UsedBuckets | null>(object({ last: text, beforeUpgrade: text }), null),
   extents: list(object({ labels: list(text), startMs: integer, endMs: integer })),
 })
-/** The servers in the bucket. After a start at which it is down, they show which responses are incomplete. */
+/**
+ * The servers that have blocks in the bucket, and their time ranges. If the bucket is down at a start, this shows which
+ * query responses are incomplete.
+ */
 export type KnownServers = Readonly<{
   listedMs: number
   /** The bucket's name, if it had blocks that were not marked for deletion; otherwise ''. */

@@ -1,10 +1,11 @@
 // Decides which blocks of a server in the bucket are merged or downsampled next. Source: thanos pkg/compact/planner.go.
 //
-// A block that cannot be merged stands alone, and the blocks before and behind it are merged without it, so that one
-// bad block never holds up a range. Such blocks are marked by people or by this compactor, or they overlap others:
-// merging overlapping blocks cannot be undone, so it happens only where the user has allowed it. Patch blocks are made
-// to be merged into the block that they overlap. Until then, or if only downsampled points are left of that block, they
-// are merged and downsampled among themselves.
+// A block cannot be merged if it has a no-compact mark, from an operator or from this compactor, or if it overlaps
+// others: merging overlapping blocks cannot be undone, so it happens only where the user has allowed it. The blocks
+// before and after such a block are merged without it, so that one bad block never holds up a range.
+//
+// Patch blocks (blocks/patches.ts) are made to be merged into the block that they overlap. Until then, or if only
+// downsampled points are left of that block, they are merged and downsampled among themselves.
 import { labelsKey, type Labels } from '../../core/model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks } from './blocks/marks.ts'
@@ -19,9 +20,7 @@ import { rangeOf, touches } from './ranges.ts'
 const hourMs = 3_600_000
 const windowMs = 2 * hourMs
 const rangesMs = [8 * hourMs, 48 * hourMs, 14 * 24 * hourMs]
-/**
- * How long the newest block of another compactor says that this compactor still runs: it makes at least three a day.
- */
+/** Another compactor counts as running for this long after its newest block. A running one writes three a day. */
 const runsAfterBlockMs = 48 * hourMs
 
 /** Blocks of one resolution that become one block. If its resolution is coarser, there is a single old block. */
@@ -33,7 +32,7 @@ export type BlockGroup = Readonly<{
   isOwn: boolean
   all: readonly CatalogEntry[]
   read: readonly CatalogEntry[]
-  /** These are not among the others. */
+  /** Damaged blocks are in neither `all` nor `read`. */
   damaged: readonly HistoryBlock[]
 }>
 
@@ -60,7 +59,7 @@ export function blockGroups({ entries, blocks, damaged }: Catalog, own: Labels):
 
 /**
  * All jobs that are due, the most urgent first: blocks are merged as far as possible before they are downsampled.
- * @param own by start.
+ * @param own the blocks of one server, sorted by start.
  */
 export function* dueJobs(
   own: readonly CatalogEntry[],
@@ -100,8 +99,8 @@ export function* dueJobs(
 }
 
 /**
- * Each block with the patches that overlap only it. They may fill up its first and last window, which a sidecar's
- * blocks leave short.
+ * Yields each block together with the patches that overlap no other block. A patch may extend the block to the bounds
+ * of its first and last two-hour window, because the blocks of Thanos' sidecar do not fill these.
  */
 function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntry[]): Generator<CatalogEntry[]> {
   const targetOf = (patch: CatalogEntry): CatalogEntry | null => {
@@ -136,7 +135,7 @@ function* dueMerges(
     const windows = Map.groupBy(group, ({ block }) => Math.floor(block.minTime / rangeMs) * rangeMs)
     for (const [startMs, inWindow] of windows) {
       const endMs = startMs + rangeMs
-      // a range is complete when there is a newer block behind it, or none is expected any more
+      // a range is complete when a newer block follows it, or none is expected any more
       if (endMs > newestMs) continue
       let run: CatalogEntry[] = []
       for (const entry of inWindow) {
@@ -157,6 +156,7 @@ function* dueMerges(
   }
 }
 
+/** Whether no mark prevents merging the block. */
 function isFree({ marks: set, markedForDeletionMs }: CatalogEntry): boolean {
   return markedForDeletionMs === null && !set.has(marks.noCompaction)
 }
@@ -177,8 +177,8 @@ export function overlappingRuns(group: readonly CatalogEntry[]): CatalogEntry[][
 
 /**
  * The newest block that another compactor has made of this server's samples, if it has made one lately.
- * Blocks of this program are named by the end of their samples, and those of Thanos by the time at which they were
- * written. Thanos may remove replica labels, so a block with a part of the labels counts, too.
+ * The time in the ULID tells them apart: Promhive uses the block's `maxTime`, and Thanos the time of writing.
+ * Thanos may remove replica labels, so a block with a subset of the labels counts, too.
  */
 export function blockOfOtherCompactor({ entries }: Catalog, labels: Labels, nowMs: number): CatalogEntry | null {
   const own = new Set<string>()

@@ -49,8 +49,8 @@ export type CompactorDependencies = Readonly<{
 }>
 
 /**
- * `empty`: the old blocks have no samples, or none that are numbers. `failed`: these blocks are to blame; each of the
- * others can be read.
+ * `empty`: the old blocks have no samples, or none that are numbers. `failed`: `blamed` has the ULIDs of
+ * the old blocks that caused the failure. It is empty if the new block was damaged.
  */
 export type CompactionResult =
   | Readonly<{ kind: 'written'; ulid: string }>
@@ -150,12 +150,12 @@ export function openBlock(disk: Disk, directory: string, ulid: string): BlockRea
   return BlockReader.open(disk, new PageCache(cacheBytes), `${directory}/${ulid}`, downsampledEncoding)
 }
 
-/** A full disk, or one that fails, says nothing about a block. */
+/** Whether an error is the fault of the blocks. A full or failing disk is not. */
 function isOfBlocks(thrown: unknown): boolean {
   return !(thrown instanceof PromhiveError) || (thrown.code !== 'STORAGE_FULL' && thrown.code !== 'UNAVAILABLE')
 }
 
-/** The blocks that cannot be read to their end. If all can, they do not go together, and each of them is to blame. */
+/** The blocks that cannot be read to their end. If all are readable, their combination failed, so all are returned. */
 async function blamedFor(
   { parents }: CompactionJob,
   { disk, clock, directory }: CompactorDependencies,

@@ -1,9 +1,13 @@
-// The record of which samples the storage and the bucket have of each other. Queries skip the bucket, and retention
-// removes local blocks, only as far as it allows.
+// The coverage record: for which times the local storage and the bucket are known to have the same samples. Queries
+// skip the bucket, and retention removes local blocks, only as far as this record allows. It marks times as
+//
+//   pending     the bucket may lack local samples, so the time must be compared and uploaded
+//   uncovered   the storage may lack samples of the bucket, so queries must read the bucket
+//   lost        a block has vanished from the bucket, or is damaged
 //
 // Times of blocks prove nothing: a block may have one backfilled series, or the first minutes of a window. The only
 // proof is a comparison of a window's samples (window.ts), which also uploads what the bucket lacks. It holds until
-// either side changes, and that shows in the sources of the blocks, which compaction preserves:
+// either side changes, and that shows in the blocks' sources: the original blocks from which each was merged.
 //
 //   change                                                           its time becomes
 //   a local source appears       cut, late samples, backfill         pending
@@ -53,16 +57,17 @@ export type Observation = Readonly<{
   /** This server's blocks. */
   bucket: readonly BucketBlock[]
   /**
-   * The marked ones that a check has shown to be intact. They were removed on purpose, so they are no longer expected.
+   * ULIDs of blocks that are marked for deletion, and that a check has shown to be intact. They are being removed on
+   * purpose, so their absence will not count as a loss.
    */
   released?: ReadonlySet<string>
-  /** The time of the samples that are not in blocks. A shard whose series have ended keeps them there. */
+  /** The time range of the samples in the heads. A shard that gets no new samples never cuts them into a block. */
   heads: TimeRange
-  /** The samples of such shards, including late ones. `isSettled`: no more have come for a while. */
+  /** The samples in the heads of such idle shards, including late ones. `isSettled`: none have come for a while. */
   uncut: readonly (TimeRange & Readonly<{ key: string; isSettled: boolean }>)[]
   /** Times at which heads have lost samples, which no source shows. */
   headLosses?: readonly TimeRange[]
-  /** All that the storage has applied. */
+  /** All deletions that the storage has applied. */
   deletions?: readonly TimeRange[]
   /** Windows that end by this time are complete; −∞ if that is unknown. */
   dueUntilMs: number
@@ -93,7 +98,7 @@ export function knownLosses({ expected = [], lost = [] }: Coverage, bucket: read
   return union([...lost, ...lostTimes(expected, bucket)])
 }
 
-/** The times at which it may have lost one. Without a record of its blocks, that is each gap. */
+/** The times at which the bucket may have lost a block. If no expected blocks are recorded, each gap counts. */
 export function lostBy(coverage: Coverage, bucket: readonly BucketBlock[]): TimeRange[] {
   if (coverage.expected !== undefined) return knownLosses(coverage, bucket)
   const { damaged = [], intact = [], marked = [] } = Object.groupBy(bucket, ({ state }) => state)
@@ -103,7 +108,7 @@ export function lostBy(coverage: Coverage, bucket: readonly BucketBlock[]): Time
   ])
 }
 
-/** Notes all changes of both sides. Returns the same record if there are none. */
+/** Records all changes of the storage and the bucket. Returns the same record if there are none. */
 export function observed(coverage: Coverage, observation: Observation): Coverage {
   const {
     nowMs,
@@ -161,8 +166,8 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
 }
 
 /**
- * `isCovered`: the storage has all samples of the bucket. `source`: that of the block with the rest of its own; null if
- * there are none.
+ * `isCovered`: the storage has all samples of the bucket. `source`: the source number of the uploaded block, with
+ * the local samples that the bucket lacked; null if it lacked none.
  */
 export type Comparison = Readonly<{ isCovered: boolean; source: number | null }>
 
@@ -198,8 +203,8 @@ export function doubted(coverage: Coverage, ranges: readonly TimeRange[]): Cover
 
 /**
  * Returns a test of whether the bucket has all samples of a local block.
- * Its `sinceMs` serves replicas whose sources have other names than the observed ones: the time from which all replicas
- * had the samples.
+ * `sinceMs` is the time since which all replicas have had the block's samples. If that was before the last observation,
+ * the block's sources need not be recorded: another replica may have the same samples under other names.
  */
 export function uploadTest({
   localSources,
@@ -242,7 +247,7 @@ function splitSources(
  * (docs/internals/repair.md).
  */
 function unreplaced(lost: readonly LocalSource[], local: readonly LocalBlock[]): TimeRange[] {
-  // What is left of a damaged block has a parent, but is its own source
+  // Exclude what was salvaged from a damaged block. It is recognized by having a parent, but being its own source
   const whole = local.filter(
     ({ ulid, compaction: { sources = [], parents = [] } }) => parents.length === 0 || sources[0] !== ulid,
   )
@@ -255,6 +260,7 @@ function shardOf({ promhive }: LocalBlock): number | null {
   return promhive?.hive === undefined ? null : promhive.shard
 }
 
+/** The times of the bucket's blocks that have a source which the record lacks. */
 function unknownIn(bucket: readonly BucketBlock[], { bucketSources }: Coverage): TimeRange[] {
   const known = new Set(bucketSources)
   return bucket.filter(({ sources }) => sources.some((source) => !known.has(source))).map(rangeOf)

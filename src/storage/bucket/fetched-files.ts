@@ -1,6 +1,6 @@
-// What has been fetched of a bucket's objects, in sparse files below one directory: page by page, up to a number of
-// bytes. Readers ask for bytes without waiting; where some are missing, they say which (MissingBytes), the bytes are
-// fetched, and the reader asks again.
+// The disk cache of a bucket's objects: a sparse file for each, filled page by page, with a limit on the total size.
+// Reads are synchronous. A read of bytes that are not cached throws MissingBytes; fetcher.ts then fetches them, and
+// runs the reader again.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { freeBytesOf } from '../../core/ports/disk-reserve.ts'
 import type { Disk, DiskFile } from '../../core/ports/disk.ts'

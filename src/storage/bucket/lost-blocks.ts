@@ -1,7 +1,9 @@
-// Tells the blocks that a bucket has lost from those that were merged or removed on purpose, by comparing two of its
-// lists. Compactors, retention and the tools all mark a block before they remove it, so a block that goes without a
-// mark is lost. Operators also mark blocks because they are damaged. So a marked block stays expected until a check
-// shows that it is intact.
+// Distinguishes the blocks that a bucket has lost from those that were merged or removed on purpose. It compares the
+// current list with the `expected` blocks, which coverage.ts has recorded from an earlier one.
+//
+// Compactors, retention and the tools all mark a block before they remove it, so a block that vanishes without a mark
+// is lost. Operators also mark blocks because they are damaged. So a marked block stays expected until a check shows
+// that it is intact.
 import type { TimeRange } from './block-choice.ts'
 import { rangeOf } from './ranges.ts'
 import type { ExpectedBlock } from '../../../protocols/bus/history-messages.ts'

@@ -1,5 +1,5 @@
 // Maintains this server's part of the bucket, or all of it, one job at a time: merges blocks, downsamples them, and
-// removes those that are covered or too old. Samples of other servers are deleted only with `deletesOthers`.
+// removes those that were merged or are too old. Samples of other servers are deleted only with `deletesOthers`.
 //
 // If a job fails because of its blocks, these are checked, and damaged ones get a damage mark. If none is damaged, the
 // job is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are marked, so that
@@ -197,7 +197,7 @@ export class Maintenance {
     this.failed++
   }
 
-  /** Marks those of the blocks that larger ones cover. */
+  /** Marks blocks for deletion that were merged into larger ones. */
   async #markSuperseded(entries: readonly CatalogEntry[], checks: SuccessorChecks): Promise<void> {
     // a block that is itself marked for deletion cannot replace others
     const needed = new Set(stayingBlocks(entries))
@@ -223,7 +223,7 @@ export class Maintenance {
     }
   }
 
-  /** Removes those of the blocks whose delete delay is over. */
+  /** Removes the marked blocks whose delete delay is over. */
   async #removeMarked(
     entries: readonly CatalogEntry[],
     deleteDelayMs: number,

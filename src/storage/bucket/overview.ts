@@ -30,7 +30,10 @@ function groupOf(group: readonly CatalogEntry[], isOwn: boolean): HistoryGroup {
   return { labels: labelsToObject(labels), isOwn, resolutionMs, startMs, endMs, blocks: group.length, bytes, gaps }
 }
 
-/** Thanos' compactor stops where two blocks of one source and resolution have the same time. @param blocks by start. */
+/**
+ * A message for each overlap of two blocks with the same labels and resolution, at which Thanos' compactor would halt.
+ * @param blocks sorted by start.
+ */
 export function overlaps(blocks: readonly HistoryBlock[]): string[] {
   const visible = blocks.filter(({ ulid }) => !isPatch(ulid))
   const groups = Map.groupBy(visible, (block) => `${block.resolutionMs} ${printLabels(storedLabelsOf(block))}`)

@@ -7,7 +7,9 @@ export type Piece = Readonly<{
   range: TimeRange
   resolutionMs: number
   /**
-   * Equal for the pieces of one server. This server is replica 0. Replicas that share blocks differ in the fraction.
+   * Identifies the HA replica that scraped the samples; lower numbers are preferred. The integer part is the rank of
+   * the server that uploaded the block, 0 for this one. If series in a block have replica labels of their own, a hash
+   * of these is the fraction (selection.ts).
    */
   replica: number
   decode: (range: TimeRange, aggregate: Aggregate | 'count', into: SampleColumns) => void

@@ -27,7 +27,7 @@ import { difference, rangeOf, touches } from './ranges.ts'
 import { printExemption } from './blocks/exemptions.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
-/** The deletions that a block still has samples of, and the number of their series. It reads only the index. */
+/** The deletions whose samples are still in the block, and the number of affected series. Reads only the index. */
 export async function findDeleted(
   open: RemoteBlock,
   deletions: readonly Deletion[],
@@ -51,7 +51,8 @@ export async function findDeleted(
 }
 
 /**
- * Uploads the block without its deleted samples, and marks the old one. Returns the new name; null if nothing is left.
+ * Uploads the block without its deleted samples, and marks the old one for deletion.
+ * Returns the new ULID; null if no sample is left.
  */
 export async function purgeBlock(
   block: HistoryBlock,

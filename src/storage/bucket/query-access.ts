@@ -97,7 +97,7 @@ export type HistorySelector = TimeRange &
 
 /**
  * Samples that cannot be read. The query warns of the whole range. It also leaves out the steps that need the
- * `uncovered` parts, for which no other replica makes up.
+ * `uncovered` parts, which no other replica has either.
  */
 export type MissingPart = TimeRange & Readonly<{ why: string; uncovered: readonly TimeRange[] }>
 
@@ -130,7 +130,7 @@ export class Reading {
 
   /**
    * Lists the series of these sources. Throws BAD_REQUEST for a bad pattern, and QUERY_CANCELED.
-   * @param expect is told how much memory the list needs, and may throw to end the query.
+   * @param expect is called with the memory that the list needs, and may throw to end the query.
    */
   async select(
     selector: HistorySelector,
@@ -143,8 +143,8 @@ export class Reading {
   }
 
   /**
-   * What a selector lacks of these sources, once its parts have been read: failed parts, and blocks that are known to
-   * be damaged.
+   * The samples of these sources that a selector could not get: those of failed parts, and of blocks that are known to
+   * be damaged. To be called after the parts have been read.
    */
   missing(selector: HistorySelector, parts: readonly SelectedPart[], sources = this.sources): MissingPart[] {
     const failed = parts.flatMap((part) =>
@@ -256,8 +256,8 @@ export class Reading {
   }
 
   /**
-   * The sources for lists of series and labels. Where this server's storage has them, its partners' blocks are not
-   * opened.
+   * The sources for lists of series and labels. If the local storage covers the range, only other servers
+   * are read, so the blocks of this server and its partners are not opened.
    */
   listedSources({ startMs }: TimeRange): readonly Source[] {
     return startMs < this.scope.ownUntilMs ? this.sources : this.sources.filter(({ kind }) => kind === 'other')

@@ -115,8 +115,8 @@ function sideOf<T>({ replica: { columns, resolutions } }: Run, index: number, va
 }
 
 /**
- * The growth from the last sample of one run to the first of the next; null if the two values show it, because they are
- * of one counter.
+ * The growth from the last sample of one run to the first of the next; null if both replicas have the same counter, so
+ * that the values need no correction.
  */
 function growthOverSwitch<T>(math: Arithmetic<T>, last: Side<T>, first: Side<T>): T | null {
   const witnesses = [witnessOf(first.columns, last), witnessOf(last.columns, first)].filter(
@@ -131,9 +131,9 @@ function growthOverSwitch<T>(math: Arithmetic<T>, last: Side<T>, first: Side<T>)
 }
 
 /**
- * A replica with samples on both sides of the other replica's `sample`. `isClose`: it has no gap there. `distanceMs`
- * and `weight` are those of its nearest sample; a downsampled point with fewer samples may have the value of an earlier
- * time.
+ * A replica (`columns`) with samples before and after the other replica's `sample`, so that it shows the growth there.
+ * `isClose`: it has no gap there. `distanceMs` and `weight` are those of its nearest sample. A higher weight is
+ * preferred, because a downsampled point that stands for fewer samples may have the value of an earlier time.
  */
 type Witness<T> = Readonly<{
   columns: SampleColumns

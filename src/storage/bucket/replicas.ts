@@ -1,4 +1,4 @@
-// Merges the samples that two replicas have of one series: takes those of the preferred one, and fills its gaps from
+// Merges the samples that two HA replicas have of one series: takes those of the preferred one, and fills its gaps from
 // the other.
 //
 //   preferred  ● ● ● ●           ● ● ●
@@ -6,8 +6,9 @@
 //   merged     ● ● ● ●  ○ ○ ○ ○  ● ● ●
 //
 // Queries relate series to each other, so all series of a target change replicas at the same scrape: at the outages
-// that its `up` shows (target-outages.ts). Elsewhere, a sample or two that only the other replica has are no gap. It
-// has just seen a series begin earlier or end later, and the series would overlap its predecessor or successor.
+// that its `up` shows (target-outages.ts). Outside of outages, a sample or two that only the other replica has are
+// dropped. That replica scrapes at another offset, and has merely seen the series begin earlier or end later. With
+// those samples, the series would overlap its predecessor or successor.
 //
 // Thanos' penalty algorithm (pkg/dedup/iter.go) is not used. It skips two intervals at each switch, which empties short
 // ranges, and after a gap of both replicas it ignores one of them for twice as long as that gap.
@@ -20,17 +21,17 @@ import { beforeWindow, type Points } from './points.ts'
 /** Consecutive samples [from, to) of one replica. */
 export type Run = Readonly<{ replica: Points; from: number; to: number }>
 /**
- * The first and last scrape of a target that come from the other replica, and the scrapes before and after them, or
- * ∓Infinity.
+ * A time in which the preferred replica did not scrape a target. `fromMs` and `toMs` are the first and last scrape that
+ * come from the other replica. `afterMs` and `untilMs` are the scrapes before and after those; ∓Infinity if none.
  */
 export type Outage = Readonly<{ afterMs: number; fromMs: number; toMs: number; untilMs: number }>
 /**
- * The preferred replica's samples around a gap and the staleness marker with which it begins, each infinite if there is
- * none.
+ * A gap in the preferred replica's series: the times of its last sample before the gap (`afterMs`), of the staleness
+ * marker that follows it, and of its next sample. Each is infinite if there is none.
  */
 type Gap = Readonly<{ afterMs: number; markerMs: number; nextMs: number }>
 
-/** A replica that scrapes the target lacks a series if the other one has more than this many samples of it in a row. */
+/** Outside of an outage, scrape offsets explain up to this many samples in a row that only the other replica has. */
 const offsetSamplesMax = 2
 /** A distance of more than this many scrape intervals is a gap. */
 const gapIntervals = 1.5
@@ -183,7 +184,10 @@ function nextOutage(outages: readonly Outage[], timeMs: number): Outage | undefi
   return outages[low]
 }
 
-/** Also marks what the preferred replica wrote while it could not reach the target, such as `up` itself. */
+/**
+ * Adds to `marks` (1 for each sample of the preferred replica to drop) the samples that it wrote while it could not
+ * reach the target, such as those of `up` itself.
+ */
 function withOutages(
   marks: Uint8Array | null,
   preferred: Points,
@@ -207,8 +211,8 @@ function withOutages(
 }
 
 /**
- * Copies a merged series, and ends it at each change of replicas where the new one does not have it. That replica has
- * written its staleness marker earlier, or has never seen the series.
+ * Copies a merged series, and adds a staleness marker at each change of replicas where the new replica does not have
+ * the series: it has written its own marker earlier, or has never seen the series.
  */
 export function endAtChanges(merged: Points, outages: readonly Outage[], into: Points): void {
   const { columns } = merged

@@ -29,7 +29,7 @@ export type SelectedPart = BlockPart & {
   readonly deleted: DeletedTimes | null
   /** The number of series that were listed. */
   series: number
-  /** Why the part cannot be read; null so far. */
+  /** Why the part cannot be read; null if nothing has failed so far. */
   failure: PromhiveError | null
 }
 
@@ -43,8 +43,8 @@ export interface LocalSeries {
 }
 
 /**
- * `entries` has three numbers for each occurrence: the index of the part, the series' reference in its block, and its
- * replica.
+ * `entries` has three numbers for each part that has the series: the index of the part, the series' reference in
+ * its block, and its replica.
  */
 type Series = { readonly labels: Labels; readonly entries: number[]; isLocal: boolean }
 

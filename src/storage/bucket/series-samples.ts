@@ -31,8 +31,8 @@ export type SampleUse = TimeRange &
   }>
 
 /**
- * The replicas that scrape a series' target, each with the outages of the preferred ones in which it stands in; null if
- * unknown.
+ * Returns the HA replicas that scrape a series' target, by their `Piece.replica`. Each maps to the outages of the
+ * preferred replicas that it fills, or to null if these are unknown.
  */
 export type ReplicaOrder = (labels: Labels, first: Piece) => ReadonlyMap<number, readonly Outage[] | null>
 
@@ -108,7 +108,7 @@ export class SeriesSamples {
     mergeInto(into, this.#piece)
   }
 
-  /** Makes one counter without resets, which ends with its true value, so that raw samples can follow. */
+  /** Makes one counter without resets, which ends with its last scraped value, so that raw samples can follow. */
   #readCounter(pieces: readonly Piece[], into: SampleColumns): void {
     const all = this.#piece
     all.clear()

@@ -14,7 +14,7 @@ import type { HistoryBlock } from './description.ts'
 import { markAsDamaged, marks, removeMark } from './marks.ts'
 import { lacksDescription } from './remove.ts'
 
-/** `ageMsMax`: an earlier check of this age counts too. With 0, the block is always downloaded. */
+/** `ageMsMax`: the result of an earlier check is reused if it is younger. With 0, the block is always downloaded. */
 export type CheckRequest = Readonly<{ ulid: string; ageMsMax: number }>
 /** `unknown`: another node is checking the block, or it has left the bucket. */
 export type CheckResult = Readonly<{ kind: 'intact'; checkedMs: number } | { kind: 'damaged' | 'unknown' }>
@@ -26,7 +26,10 @@ const startMsMax = 60_000
 
 const recordKey = (ulid: string): string => `${ulid}/promhive-check.json`
 
-/** Throws as the bucket does. @param isOwn beside the block of another server, only damage is recorded. */
+/**
+ * Throws as the bucket does.
+ * @param isOwn false for the block of another server. It gets no promhive-check.json, but may get a damage mark.
+ */
 export async function checkBlock(
   block: HistoryBlock,
   { ageMsMax, isOwn }: Readonly<{ ageMsMax: number; isOwn: boolean }>,
@@ -45,7 +48,7 @@ export async function checkBlock(
   /** False if the block is gone: a file that is written after its removal would look like an abandoned upload. */
   const record = async ({ hasPassed }: Readonly<{ hasPassed: boolean }>): Promise<boolean> => {
     if (await lacksDescription(bucket, ulid)) return false
-    // A full bucket must not hold up the expiry of what it has
+    // Errors are ignored: local blocks wait for this check before they expire, and a full bucket must not stop that
     if (isOwn) await writeRecord(bucket, key, { startedMs, hasPassed }).catch(() => {})
     return true
   }

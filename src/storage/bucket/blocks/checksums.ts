@@ -2,8 +2,8 @@
 // (src/storage/tsdb/index/format.ts, src/storage/tsdb/block/chunk-segments.ts). Every program writes these, so nothing
 // has to be recorded at the upload.
 //
-// It does not use the readers of queries. They need room for the index on the disk, and a full disk gets room only
-// after this check.
+// It does not use the readers of queries. They need room for the index on the local disk, and if that disk is full,
+// its blocks can expire only after this check.
 import { utf8Text } from '../../../core/base/bytes.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -42,7 +42,10 @@ export async function findDamage(
   }
 }
 
-/** Checks the index and the chunks, of which meta.json gives the number. Throws STORAGE_CORRUPT, and as `get` does. */
+/**
+ * Checks the index and the chunks. `block.chunks` is the number of chunks according to meta.json.
+ * Throws STORAGE_CORRUPT, and as `get` does.
+ */
 export async function checkFiles(
   source: FileSource,
   block: Pick<HistoryBlock, 'ulid' | 'indexBytes' | 'segmentBytes'> & Readonly<{ chunks: number }>,

@@ -127,8 +127,8 @@ export class FetchedChunks {
   }
 
   /**
-   * Finds each chunk in the buffer. Returns false, and notes what is missing, if some end behind the bytes that were
-   * fetched.
+   * Finds each chunk in the buffer. If chunks extend beyond the fetched bytes, adds them to `#wanted` and returns
+   * false.
    */
   #locate(ranges: readonly RefRange[], starts: readonly number[]): boolean {
     const bytes = this.#bytes

@@ -15,9 +15,12 @@ export type HistoryBlock = Readonly<{
   maxTime: number
   /** The external labels of the server that wrote the block. Blocks with equal labels share one object. */
   labels: Labels
-  /** Those in its meta.json, if the server has been renamed since (../identity/renames.ts). */
+  /** The labels in its meta.json, if the server has been renamed since (../identity/renames.ts). */
   storedLabels?: Labels
-  /** For the past of a copy: its originals, whose deletions up to `untilMs` apply (../identity/lineage.ts). */
+  /**
+   * Set if a fork (a copy of a storage with its own labels) reads this block as its past. Lists the servers that it
+   * was copied from, whose deletions up to `untilMs` apply (../identity/lineage.ts).
+   */
   sharedBy?: readonly Readonly<{ labels: Labels; untilMs: number }>[]
   /** Distance of the points in ms; 0: samples as they were scraped. */
   resolutionMs: number
@@ -34,8 +37,8 @@ export type HistoryBlock = Readonly<{
 }>
 
 /**
- * A block whose description can be read, but whose files are not those that were uploaded. `isReadable`: they have
- * their sizes.
+ * A block whose description can be read, but whose files are not those that were uploaded. `isReadable`: no file
+ * is missing or truncated, so the block can still be opened.
  */
 export type DamagedBlock = Readonly<{ block: HistoryBlock; why: string; isReadable?: boolean }>
 
@@ -132,8 +135,8 @@ export function interned(labels: Labels): Labels {
 const letters = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 
 /**
- * A ULID as a number: 51 bits of its time and random letters distinguish the blocks of any bucket, in a tenth of the
- * text's memory.
+ * Hashes a ULID to 51 bits, taken from its time and its random part. That is enough to distinguish the blocks of any
+ * bucket, and takes a tenth of the string's memory.
  */
 export function sourceNumber(name: string): number {
   const bitsOf = (from: number, to: number): number => {

@@ -3,7 +3,7 @@
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { uploadOf, type Bucket } from '../clients/bucket.ts'
 
-/** Thanos does not know the last one (check.ts). */
+/** File names. `damage` is Promhive's own mark (check.ts), which Thanos ignores. */
 export const marks = {
   deletion: 'deletion-mark.json',
   noCompaction: 'no-compact-mark.json',
@@ -20,7 +20,7 @@ export const defaultDeleteDelayMs = 48 * 3_600_000
 /** An upload that has not been completed in this time never will be. The same time as in Thanos. */
 export const abandonedAfterMs = 48 * 3_600_000
 
-/** Only for `removeBlocks`, which requires evidence. */
+/** Call `removeBlocks` (remove.ts) instead, which makes callers state their reason, and logs it. */
 export async function markForDeletion(bucket: Bucket, ulid: string, details: string, nowMs: number): Promise<void> {
   await mark(bucket, ulid, marks.deletion, { details, deletion_time: Math.floor(nowMs / 1000) })
 }

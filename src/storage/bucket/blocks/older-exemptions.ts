@@ -1,5 +1,6 @@
-// When release 0.3 merged the patches of consecutive windows, it did not exempt the time between the last sample of one
-// and the first sample of the next. The downsampled points on both sides would count as deleted.
+// Repairs exemptions from deletions (exemptions.ts) that release 0.3 wrote. When it merged the patch blocks of
+// consecutive two-hour windows, it did not exempt the "seam": the time between the last sample of one block and the
+// first sample of the next. The downsampled points on both sides would count as deleted.
 import type { TimeRange } from '../block-choice.ts'
 import { union } from '../ranges.ts'
 

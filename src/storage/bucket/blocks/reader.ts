@@ -104,8 +104,8 @@ export class RemoteBlock {
   }
 
   /**
-   * The index entry of a series that `select` has found, valid until the next call. The block must have been in use
-   * since then.
+   * The index entry of a series that `select` has found, valid until the next call. The block must have been marked
+   * with `use` since that `select`, so that the entry is still in the cache.
    */
   entry(ref: number): SeriesEntry {
     this.#index.series(ref, entry)
@@ -145,7 +145,7 @@ export class RemoteBlock {
     }
   }
 
-  /** Label names, or the values of one, of all series. */
+  /** All values of the label `name` in the block. With null, all label names. */
   async labelTexts(name: string | null, signal: Cancellation): Promise<string[]> {
     const list = (): string[] =>
       name === null ? this.#index.table.names() : Array.from(this.#index.table.values(name), ([value]) => value)

@@ -24,7 +24,7 @@ import { below, pagesOf, sizeIn, type Page } from './listing.ts'
 const serviceVersion = '2021-12-02'
 /** Larger objects are uploaded in blocks of this size. */
 const blockBytes = 4 << 20
-/** Azure refuses signatures whose time is a quarter of an hour off. */
+/** A larger difference to Azure's clock is corrected for. Azure refuses signatures whose time is 15 minutes off. */
 const skewMsMin = 5 * 60_000
 
 export class AzureBucket implements Bucket {
@@ -34,6 +34,7 @@ export class AzureBucket implements Bucket {
   readonly #ports: BucketPorts
   readonly #client: BucketClient
   readonly #token: () => Promise<Record<string, string>>
+  /** How far Azure's clock is ahead of this machine's. */
   #aheadMs = 0
 
   constructor(options: AzureOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
@@ -120,6 +121,7 @@ export class AzureBucket implements Bucket {
     })
   }
 
+  /** Creates a missing container, or corrects the time of signatures. Returns whether to send the request again. */
   async #mend(code: string, response: HttpResponse): Promise<boolean> {
     if (code === 'ContainerNotFound' && this.#options.createsContainer) {
       const { status } = await this.#send({ method: 'PUT', key: '', query: { restype: 'container' } })

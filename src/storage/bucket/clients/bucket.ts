@@ -1,4 +1,4 @@
-// Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its
+// The interface to object storage. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its
 // protocol), gcs.ts, azure.ts.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'

@@ -23,7 +23,7 @@ type Operation = Readonly<{
 const uploadBytesPerMs = 256
 /** S3 reports these problems with credentials with status 400. */
 const credentialCodes = /^(ExpiredToken|ExpiredTokenException|InvalidToken|TokenRefreshRequired)$/
-/** Of S3 (with status 403), Azure and Oracle, after a lifecycle rule has moved an object. */
+/** Error codes of S3 (with status 403), Azure and Oracle for an object that a lifecycle rule has archived. */
 const archiveCodes = /^(InvalidObjectState|BlobArchived|BlobBeingRehydrated|NotRestored)$/
 const configurationCodes =
   /^(NoSuchBucket|ContainerNotFound|BucketNotFound|AuthorizationHeaderMalformed|PermanentRedirect)$/

@@ -34,7 +34,7 @@ export class DirectoryBucket implements Bucket {
       yield page
       page = []
     }
-    // The folders of a disk that has gone meanwhile were read as empty
+    // If the disk was unmounted during the listing, its folders were read as empty
     this.#checkMounted('list')
     yield page
   }

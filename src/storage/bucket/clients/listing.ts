@@ -1,5 +1,5 @@
-// Follows the pages of a list for all kinds of object storage. Whatever a list lacks looks lost or half uploaded, so a
-// list that cannot be read to its end is an error, and never a shorter list.
+// Follows the pages of a list for all kinds of object storage. A block whose objects are missing from a list looks lost
+// or half uploaded. So a list that cannot be read to its end is an error, and never a shorter list.
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { HttpResponse } from '../../../core/ports/http.ts'
 import type { BucketObject } from './bucket.ts'

@@ -22,7 +22,7 @@ export function withMountCheck(bucket: Bucket, hadBlocks: () => boolean): Bucket
     async *list(prefix, signal) {
       let isEmpty = true
       for await (const page of bucket.list(prefix, signal)) {
-        // A server may have written a deletion before it noticed
+        // Promhive's own records do not count: a server may have written one before it noticed the missing disk
         isEmpty &&= page.every(({ key }) => key.startsWith('promhive/'))
         yield page
       }

@@ -26,7 +26,7 @@ import {
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 import { below, pagesOf, type Page } from './listing.ts'
 
-/** Oracle refuses signatures whose time is five minutes off. */
+/** A larger difference to Oracle's clock is corrected for. Oracle refuses signatures whose time is five minutes off. */
 const skewMsMin = 2 * 60_000
 
 const textOrNone: Shape<string> = (value, path) => text(value ?? '', path)
@@ -191,6 +191,7 @@ export class OciBucket implements Bucket {
     return this.#url
   }
 
+  /** After a 401, forgets the login and corrects the time of signatures. Returns whether to send the request again. */
   #mend(response: HttpResponse): boolean {
     if (response.status !== 401) return false
     this.#login.forget()

@@ -26,7 +26,7 @@ export type BucketPorts = LoginPorts & Readonly<{ http: Http; userAgent: string;
 
 /** Longest wait for a part of an object: a query waits for it, and a quick error is better than a late one. */
 export const readTimeoutMs = 15_000
-/** Largest answer, except for objects whose size is known. */
+/** Largest response, except for objects whose size is known. */
 export const responseBytesMax = 16 << 20
 const loginTimeoutMs = 10_000
 

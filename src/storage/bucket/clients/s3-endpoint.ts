@@ -1,6 +1,6 @@
 // Chooses the host of an S3 bucket. Thanos replaces a public endpoint of AWS by the dual-stack one of the bucket's
 // region, which a machine with only IPv6 needs. But a firewall, private DNS or the bucket's policy may allow only the
-// configured host. So that one is tried first, and the two alternate until one has responded.
+// configured host. So the configured host is tried first, and the two alternate until one has responded.
 import { awsDomain } from '../../../core/base/aws/domain.ts'
 import type { S3Options } from '../../../config/objstore/s3.ts'
 
@@ -16,7 +16,7 @@ export const isRegionName = (text: string): boolean => /^[\w-]{1,64}$/.test(text
 
 export class S3Endpoint {
   readonly #options: Pick<S3Options, 'url' | 'dualStack'>
-  /** The URLs of the bucket that are still in question. The first is in use. */
+  /** The URLs of the bucket that may work. The first is in use. */
   #candidates: readonly string[]
 
   constructor(options: Pick<S3Options, 'url' | 'dualStack'>, region: string) {

@@ -43,6 +43,7 @@ export type S3Dialect = Readonly<{
   checksumHeaders: (body: Uint8Array) => Readonly<Record<string, string>>
   /** Signs the request, and makes one attempt. */
   send: (request: HttpRequest) => Promise<HttpResponse>
+  /** Tries to remove the cause of an error response. Returns whether to send the request again. */
   mend: (code: string, response: HttpResponse) => boolean | Promise<boolean>
 }>
 

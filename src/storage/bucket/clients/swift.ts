@@ -1,6 +1,7 @@
 // A container in OpenStack's object storage. Source: docs.openstack.org "Object Storage API".
 //
-// A large object is a list of parts. The parts are objects as well, below `segments/` or in a container of their own.
+// A large object is a manifest that refers to its parts: a static one lists them, and a dynamic one names their prefix.
+// The parts are objects as well, below `segments/` or in a container of their own.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { hexOf, md5 } from '../../../core/base/digests.ts'
@@ -60,6 +61,7 @@ export class SwiftBucket implements Bucket {
   readonly #access: SwiftLogin
   /** By key: the real sizes of objects that may be manifests. */
   readonly #sizes = new Map<string, Readonly<{ version: string; sizeBytes: number }>>()
+  /** The last token was rejected, so the next request logs in again. */
   #isRefused = false
 
   constructor(options: SwiftOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
@@ -146,7 +148,7 @@ export class SwiftBucket implements Bucket {
     const { partBytes, partsContainer: container, isDynamic, timeoutMs } = this.#options
     const write = async (path: string, body: Uint8Array, query = {}): Promise<string> => {
       const etag = hexOf(md5(body))
-      // the server verifies the checksum; that of a list of parts would be another one
+      // The server verifies the etag. A manifest is sent without one, because its etag is not the MD5 of its body
       const headers = { 'content-type': 'application/octet-stream', ...(Object.keys(query).length === 0 && { etag }) }
       await this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, path)
       return etag
@@ -206,7 +208,7 @@ export class SwiftBucket implements Bucket {
       const headers = { 'user-agent': this.#ports.userAgent, ...asked.headers, 'x-auth-token': token }
       return this.#client.request(requestTo(`${url}/${encodePath(place)}`, queryText(asked.query), headers, asked))
     }
-    // tokens end early where somebody revokes them
+    // A token can be revoked before it expires, so a 401 is retried with a new one
     const mend = (_: string, { status }: HttpResponse): boolean => (this.#isRefused = status === 401)
     return this.#client.run({ verb, what, request: asked, send, mend })
   }

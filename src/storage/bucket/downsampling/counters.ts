@@ -1,5 +1,5 @@
 // Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the
-// counter's true last value, with the same timestamp.
+// counter's true last value, meaning the one that was scraped, with the same timestamp.
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import { beforeWindow, type Points } from '../points.ts'
 
@@ -51,8 +51,8 @@ export function alignToWindows({ columns, resolutions }: Points): void {
   const { times, bits, weights, startTimes, histograms, length } = columns
   let kept = 0
   /**
-   * The points from here on have not been moved yet. They are moved together, because only about one in a hundred is
-   * dropped.
+   * The first point that has not yet been moved down over dropped ones. Points are moved in runs, because only about
+   * one in a hundred is dropped.
    */
   let from = 0
   const keepUntil = (to: number): void => {

@@ -4,8 +4,8 @@
 //
 //   ┌ for count, sum, min, max, counter: length <uvarint> │ encoding <u8> │ data ┐      length 0: this part is missing, without encoding and data
 //
-// The counter adds up growth over resets. It begins with the first true value, and its last point is followed by the
-// last true value, with the same timestamp. This gives the growth up to the next chunk.
+// The counter adds up growth over resets. It begins with the first true value (as it was scraped), and its last point
+// is followed by the last true value, with the same timestamp. This gives the growth up to the next chunk.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { divide } from '../../../core/model/histogram-arithmetic.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'

@@ -15,7 +15,7 @@ import { encodeChunks, samplesPerChunk, type ChunkData } from '../../tsdb/chunks
 import { encodeXorView } from '../../tsdb/chunks/xor.ts'
 import { decodeParts, downsampledEncoding } from './downsampled.ts'
 
-/** Finer points, or samples: then `counts` is null, and all other values are the same column. */
+/** The input: finer points, or raw samples. For raw samples, `counts` is null, and the four value columns are one. */
 type FloatColumns = Readonly<
   Record<'times' | 'sums' | 'minima' | 'maxima' | 'counters', Float64Array> & { counts: Float64Array | null }
 >
@@ -28,7 +28,7 @@ export class Downsampler {
   readonly #max = new SampleColumns()
   readonly #counter = new SampleColumns()
   #chunks: ChunkData[] = []
-  /** Last millisecond of the window that is being filled, and the newest values in it. */
+  /** The window that is being filled: its last millisecond, the time of its newest sample, and its aggregates. */
   #endMs = -Infinity
   #lastMs = -Infinity
   #samples = 0
@@ -38,7 +38,7 @@ export class Downsampler {
   /** The first value of the chunk plus all growth since then, and the previous value. */
   #grown = 0
   #before = 0
-  /** The same for histograms; null while there are floats. */
+  /** The sum of the window's histograms, and the previous histogram. Both are null while the series has floats. */
   #histograms: Histogram | null = null
   #histogram: Histogram | null = null
 

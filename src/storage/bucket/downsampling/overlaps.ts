@@ -22,7 +22,10 @@ export function indexesIn({ times, length }: SampleColumns, { startMs, endMs }: 
   return [firstAtOrBeyond(times, 0, length, startMs), firstAfter(times, 0, length, endMs)]
 }
 
-/** Whether any samples share time before the end of the downsampled points. @param pieces by start. */
+/**
+ * Whether pieces overlap each other or the local samples, at or before the last downsampled piece.
+ * @param pieces sorted by start.
+ */
 export function hasCoarseOverlap(pieces: readonly Piece[], local: SampleColumns | null): boolean {
   const last = pieces.findLastIndex(({ resolutionMs }) => resolutionMs > 0)
   if (last < 0) return false
@@ -49,7 +52,10 @@ export function disjointPieces(pieces: readonly Piece[], local: SampleColumns | 
   return chosen.sort((a, b) => a.range.startMs - b.range.startMs)
 }
 
-/** The times for which a piece's points have more samples than their rivals. @param rivals numbers of samples. */
+/**
+ * The times for which a piece's points stand for more samples than the data chosen so far.
+ * @param rivals the data chosen so far; each value is a number of samples.
+ */
 function wonSpans(piece: Piece, rivals: SampleColumns, read: TimeRange): TimeRange[] {
   if (rivals.length === 0) return [piece.range]
   const counts = decoded([piece], 'count')

@@ -29,6 +29,7 @@ export class Resolutions {
   readonly #entries: readonly CatalogEntry[]
   readonly #retention: HistoryRetention
   readonly #nowMs: number
+  /** By coarse resolution: the sources of all blocks that exist at that resolution. */
   readonly #sources: ReadonlyMap<number, ReadonlySet<number>>
 
   /** @param entries of one server, by start, without those that are marked for deletion or covered by others. */

@@ -30,8 +30,8 @@ export function pointsWithin(chunk: ChunkData, range: TimeRange): ChunkData[] {
 }
 
 /**
- * A float counter begins and ends with true values. Where it is cut, the maximum of the window stands for them, as in
- * queries.
+ * A float counter begins and ends with values as they were scraped (downsampled.ts). Where it is cut, these are
+ * unknown, so the maximum of the window is used instead, as in queries.
  */
 function counterSlice({ count, max, counter }: DownsampledParts, from: number, to: number): SampleColumns {
   const kept = new SampleColumns()

@@ -88,7 +88,7 @@ export class Spreader {
     }
   }
 
-  /** Each of these methods appends samples at the times [from, to), and then the point `index` itself. */
+  /** Like `#divide` and `#interpolate`, appends samples at `#times` [from, to), and then the point `index` itself. */
   #repeat(columns: SampleColumns, index: number, from: number, to: number, into: SampleColumns): void {
     const previousMs = index > 0 && !isStaleAt(columns.bits, index - 1) ? columns.times[index - 1]! : -Infinity
     for (let k = from; k < to; k++)

@@ -86,7 +86,8 @@ export function deletionsForStorage(
   const { state, deletionsUntilMs } = standing
   const { deletions } = catalog
   const own = deletions.filter(({ owner }) => labelsEqual(owner, identity.externalLabels))
-  // Related: the owner of the past had this storage's id. Open: only the operator knows whether this one replaces it.
+  // Related: the owner of the past had this storage's id. Open: only the operator knows whether this storage
+  // replaces that owner.
   const related = pasts.filter(({ isRelated }) => isRelated)
   const undecided = pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
 

@@ -26,7 +26,7 @@ export type Claim = Readonly<{
   /** Changes with each renewal. The data directory stores it first, so a copy of the directory soon lacks it. */
   token: string
   renewedMs: number
-  /** The server was shut down in order, or has other labels now. */
+  /** The server was shut down cleanly, or has other labels now. */
   isStopped: boolean
   /** The operator lets any server take the labels. */
   isReleased: boolean
@@ -41,8 +41,8 @@ export type Claim = Readonly<{
 
 export const claimsPrefix = 'promhive/claims/'
 /**
- * A server checks its claim at each interval. The claim has expired if it is not renewed within this many of them after
- * a probe.
+ * A server checks its claim at regular intervals. The claim has expired if it is not renewed within this many intervals
+ * after a probe.
  */
 export const missedRenewalsMax = 3
 export const renewEveryMsUsual = 60_000

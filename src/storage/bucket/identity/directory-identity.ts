@@ -1,5 +1,5 @@
-// The identity of this data directory while its server runs (identity-file.ts). It makes the tokens, and recognizes
-// them in claims.
+// The identity of this data directory while its server runs (identity-file.ts). Each renewal of the claim on the
+// external labels (claims.ts) has a new token. This class makes and stores the tokens, and so knows its own claims.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -16,7 +16,7 @@ import {
 
 export type DirectoryIdentityDependencies = Readonly<{ disk: Disk; clock: Clock; logger: Logger; directory: string }>
 
-/** A store may respond with an older version of an object, or a write may have failed. */
+/** Several tokens are kept, because the bucket may respond with an older claim, or a write may have failed. */
 const tokensMax = 16
 
 export class DirectoryIdentity {
@@ -37,8 +37,7 @@ export class DirectoryIdentity {
   }
 
   /**
-   * Whether its samples were ever uploaded under some labels, by this directory or by the one from which it was
-   * restored.
+   * Whether this directory, or the one from which it was restored, has ever uploaded samples under some labels.
    */
   get hasLabels(): boolean {
     return this.#stored.labels.length + this.#stored.tokens.length > 0
@@ -54,7 +53,7 @@ export class DirectoryIdentity {
 
   /**
    * Stores a token before the bucket gets it, so that a crash in between leaves a known one in both places.
-   * @param inBucket their tokens are kept, so that a change of labels can be taken back.
+   * @param inBucket the bucket's claims. Their tokens are kept, so that a change of labels can be taken back.
    */
   newToken(seed: string, inBucket: readonly Claim[]): string {
     const { clock } = this.#deps
@@ -64,7 +63,8 @@ export class DirectoryIdentity {
     const inUse = new Set(inBucket.map((claim) => claim.token))
     const kept = before.tokens.filter((one, i) => inUse.has(one) || i > before.tokens.length - tokensMax)
     if (this.update({ tokens: [...kept, token], renewedMs }) || kept.length === 0) return token
-    // Uploads must continue on a full disk, because retention waits for them
+    // The token could not be stored, so reuse the last one. Uploads must continue on a full disk, because retention
+    // waits for them
     this.#stored = before
     return kept.at(-1)!
   }

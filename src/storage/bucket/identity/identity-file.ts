@@ -1,5 +1,5 @@
-// ‹data›/promhive/history/labels.json: who a data directory is in its bucket, and the tokens that prove it
-// (claimant.ts).
+// ‹data›/promhive/history/labels.json: the external labels and id that a data directory has in its bucket, and the
+// tokens of its claims on these labels, which prove that it wrote them (claimant.ts).
 import { count, integer, list, object, text, withDefault } from '../../../core/base/shape.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -17,15 +17,15 @@ export type StoredIdentity = Readonly<{
   /** A copy of this directory has the same samples as its original up to about this time; 0 if it is unknown. */
   renewedMs: number
   /**
-   * Its first start since then; 0 if there was none. If it is a copy, the later deletions of its original are not its
-   * own.
+   * The first start since `renewedMs`; 0 if there was none. If this directory is a copy, deletions that its original
+   * has made after this time do not apply to it.
    */
   startedMs: number
   /** How often another server has renewed the claim while this one was waiting for it. */
   rivalRenewals: number
   /** Changes of labels that release 0.4 may not have written to the bucket yet. */
   renames: readonly Rename[]
-  /** See older-labels.ts. */
+  /** When this directory began a new history in the bucket without a known origin; 0 if it did not. */
   unnamedMs: number
 }>
 
@@ -56,7 +56,7 @@ const format: StateFormat<StoredIdentity> = {
   }),
 }
 
-/** Null if the directory has never had a bucket, and the problem if the file is damaged. */
+/** Null if the directory has never had a bucket, and a string with the problem if the file is damaged. */
 export function readIdentityFile(disk: Disk, directory: string): StoredIdentity | string | null {
   const found = readState(disk, `${directory}/labels.json`, format)
   if (found !== null) return found

@@ -7,7 +7,7 @@ import { holdersOf } from './claims.ts'
 import { lineageOf } from './lineage.ts'
 import type { Rename } from './renames.ts'
 
-/** It is dated after all that the bucket has of the old labels, whatever the clocks say. */
+/** The rename is dated after all claims, deletions and renames of the old labels, even if the clocks disagree. */
 export function newRename(
   { from, to, kind }: Pick<Rename, 'from' | 'to' | 'kind'>,
   listed: Catalog,
@@ -25,7 +25,7 @@ export function newRename(
   return { from, to, kind, atMs, untilMs: largest([atMs, ...ends]) }
 }
 
-/** Those with earlier labels of the same storage count too. */
+/** Whether the bucket has blocks with these labels, or with earlier labels of the same storage. */
 export function hasBlocks(labels: Labels, listed: Catalog): boolean {
   const { presentOf } = lineageOf(listed, Infinity)
   return listed.entries.some(

@@ -1,5 +1,5 @@
-// Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are one storage's, and
-// which are a fork's.
+// Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are former labels of
+// the same storage, and which belong to a fork: a copy of a storage that runs with labels of its own.
 import { largest } from '../../../core/base/extremes.ts'
 import { labelsEqual, withoutLabels, type Labels } from '../../../core/model/labels.ts'
 import { interned } from '../blocks/description.ts'
@@ -9,11 +9,11 @@ import type { Rename } from './renames.ts'
 import { asReplica, type HistoryIdentity } from '../sources.ts'
 
 /**
- * A storage whose past is in blocks that it may not change. `from` and `to` are present labels.
+ * The storage `to` reads the blocks of `from` as its own past, but may not change them. Both are present labels.
  * - `fork`: the owner of the blocks is another storage, which had the same samples up to `untilMs`.
  * - `pending`: the storage has changed its labels, and that becomes final by itself.
- * - `open`: it is a copy or a backup of a storage that has not been seen since. Only the operator knows whether it
- *   replaces that one.
+ * - `open`: `to` is a copy or a backup of `from`, which has not been seen since. Only the operator knows whether `to`
+ *   replaces it.
  */
 export type SharedPast = Readonly<{
   from: Labels
@@ -33,9 +33,13 @@ export type Lineage = Readonly<{
 
 /** All renames between two sets of labels. The nodes of a hive each record one, and the operator may add a decision. */
 type Link = Readonly<{
+  /** The newest rename, except those of the kind `copy`. */
   last: Rename
+  /** The newest rename that says until when a copy shares the samples of its original. */
   shared: Rename | undefined
+  /** The operator's newest decision: `same` or `copy`. */
   decision: Rename | undefined
+  /** Whether the old labels are still in use, or in use again. */
   isUsed: boolean
   isFinal: boolean
 }>
@@ -89,8 +93,8 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
 }
 
 /**
- * The labels of the storages that have a common origin with this one, which is not recorded here because they parted in
- * another bucket. Those that were in use last come first.
+ * The labels of storages that have a common origin with the holder of `labels`, although no rename links them: they
+ * were forked while they used another bucket. The most recently used come first.
  */
 export function unlinkedRelatives(labels: Labels, { claims, renames }: Catalog): Labels[] {
   const family = familyOf(holdersOf(labels, claims)[0]?.id ?? '')
@@ -109,7 +113,10 @@ function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<La
   return reached
 }
 
-/** Some uploaders, such as Thanos' sidecar, make no claims, so only their blocks show that they run. */
+/**
+ * Whether a server has used `labels` after the rename. Some uploaders, such as Thanos' sidecar, make no claims, so only
+ * their blocks show that they run.
+ */
 function isUsedSince(labels: Labels, { to, atMs, untilMs }: Rename, { claims, entries }: Catalog): boolean {
   const users = holdersOf(labels, claims)
   const moved = holdersOf(to, claims)
@@ -123,8 +130,8 @@ function isUsedSince(labels: Labels, { to, atMs, untilMs }: Rename, { claims, en
 }
 
 /**
- * Returns a test for the labels of a partner, or of another node of this hive, where only one of the two has made a
- * change of labels. Queries then read the same samples as those of two servers.
+ * Returns a test of whether labels belong to this server's HA partner, or to another node of its hive, when only one of
+ * the two has changed its labels. Queries then take them for unrelated servers, and count their samples twice.
  */
 export function separatedByRename(
   { renames, claims }: Catalog,

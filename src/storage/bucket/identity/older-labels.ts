@@ -1,5 +1,6 @@
-// Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name
-// their server. Releases before 0.5 make no claims, so only their blocks show which labels they use.
+// Finds out which external labels older releases have used. Release 0.3 recorded them only as text, in the `target` of
+// coverage.json, and its backups do not name their server. Releases before 0.5 make no claims (claims.ts), so only
+// their blocks show which labels they use.
 import { utf8Text } from '../../../core/base/bytes.ts'
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../../core/model/labels.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -40,7 +41,8 @@ export function possibleOrigins(
   listed: Catalog,
 ): SourceExtent[] {
   const own = servers.filter((server) => labelsEqual(server.labels, labels))
-  // A server with another value of a label is usually a neighbour, so it gets time for its next upload
+  // A server with another value of one of our labels is usually an unrelated one. So it is not reported until it has
+  // had time for its next upload
   const isNeighbour = (server: SourceExtent): boolean =>
     own.every(({ endMs }) => endMs < unnamedMs + uploadLagMs) &&
     [...labelPairs(labels)].some(([name, value]) => !['', value].includes(labelValue(server.labels, name)))

@@ -1,4 +1,5 @@
-// What a bucket's records leave open about its servers, so that the operator has to decide.
+// Finds the cases in which a bucket's claims and renames do not show whether two sets of external labels are one
+// server's. The operator gets a message for each, and decides with `bucket rename`.
 import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import type { Catalog } from '../catalog.ts'
 import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from '../sources.ts'
@@ -11,7 +12,7 @@ import { duplicateWarning, renameQuestion } from './renames.ts'
 type View = Readonly<{ listed: Catalog; lineage: Lineage; identity: HistoryIdentity }>
 export type Duplicate = SourceExtent & Readonly<{ problem: string }>
 
-/** Asks for each of this server's pasts whose owner has not been seen whether it replaces that one. */
+/** A message for each server that this one was copied from and that has not been seen since: does this replace it? */
 export function openQuestions(pasts: readonly SharedPast[], { listed, identity }: View): string[] {
   // A replica label may change with each start, and the old blocks then count as those of a partner
   const open = pasts.filter(
@@ -29,6 +30,7 @@ export function possibleDuplicates(
   const origins = possibleOrigins(servers, own, unnamedMs, listed)
   const isSeparated = separatedByRename(listed, lineage, identity, isInHive)
   const renewedMs = (labels: Labels): number => holdersOf(labels, listed.claims)[0]?.renewedMs ?? 0
+  /** The labels of the server whose samples `server` may repeat. */
   const counterpartOf = (server: SourceExtent): Labels | undefined => {
     const { labels } = server
     if (isSeparated(labels)) return asReplica(labels, identity)

@@ -45,8 +45,9 @@ export function withSharedPast(catalog: Catalog, { shared }: Lineage, identity: 
 }
 
 /**
- * For each other server: the times at which a preferred relative has the same samples. This server is preferred,
- * because it also has samples that are not uploaded yet, and then originals before their copies.
+ * For each other server: the times at which queries skip its blocks, because its original or a copy has the same
+ * samples and is preferred. This server comes first, because it also has samples that are not uploaded yet. Next,
+ * originals come before their copies.
  */
 function repeatedTimes(
   { blocks }: Catalog,
@@ -72,7 +73,7 @@ function repeatedTimes(
       const commonMs = largest(
         Array.from(untilMs, ([original, ms]) => Math.min(ms, preferred.untilMs.get(original) ?? -Infinity)),
       )
-      // While the original has not been seen, its copy uploads only what that lacks
+      // While the original has not been seen, its copy uploads only the samples that the original lacks
       return Number.isFinite(commonMs) ? intersection(preferred.times, before(commonMs + 1)) : []
     })
     return [labels, times] as const
@@ -113,8 +114,8 @@ export function pastsOf(shared: readonly SharedPast[], identity: HistoryIdentity
 }
 
 /**
- * The copy of one server of a pair also has the past of the other one, which would otherwise count as a second
- * server's.
+ * A copy of one server of an HA pair also inherits the past of that server's partner. Otherwise queries would take the
+ * partner's blocks for those of an unrelated server.
  */
 function pastOfPartner(
   labels: Labels,

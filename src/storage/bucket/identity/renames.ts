@@ -2,7 +2,7 @@
 // an object in promhive/renames/, by which readers give old blocks and deletions the present labels, so that no other
 // code has to know of it.
 //
-// The owner of the old labels has proved that by its claim (claimant.ts), and its change becomes final by itself. A
+// If the server holds the claim on the old labels (claimant.ts), its change becomes final without the operator. A
 // copy or a backup that starts with new labels only shares the past of the old ones, unless the operator says that it
 // replaces their owner (lineage.ts).
 import { shellWord } from '../../../core/base/escapes.ts'

@@ -22,7 +22,7 @@ const restartMs = 5_000
 export class HistoryClient {
   readonly #deps: HistoryClientDependencies
   readonly #calls = new PendingCalls()
-  /** By the id of a running call. */
+  /** By the id of a running call: what serves the thread's requests for local samples. */
   readonly #storages = new Map<number, LocalStorage>()
   #setup: HistorySetup
   #thread: Promise<RunningWorker>

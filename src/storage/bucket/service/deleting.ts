@@ -169,7 +169,7 @@ export class Deleting {
     return missingFrom(this.#deps.state.deletions, deletions)
   }
 
-  /** Protects a storage of unknown origin from the deletions of earlier servers, by recording them as done. */
+  /** Protects a storage of unknown origin from the deletions of earlier servers, by recording them as applied. */
   async skipUnrelated(): Promise<void> {
     if (this.#unknownOrigin === null) return
     const { status, list, state } = this.#deps

@@ -1,5 +1,6 @@
-// Reports samples that match a deletion which may not have been meant for them, so that only the operator may delete
-// them: local samples after the storage has missed a deletion, and samples in a bucket that was attached after one.
+// Warns the operator of samples that match a deletion, but were kept because it may not have been meant for them. These
+// are local samples if the storage has missed a deletion, and samples in a bucket that was attached after a deletion.
+// The warning has the request that deletes them.
 import { manualTopics, type ManualTopic } from '../../../../protocols/http/manual-topics.ts'
 import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'

@@ -1,5 +1,5 @@
-// What a leaf needs of a bucket: the resolution to read, the aggregate of downsampled windows, and the steps that the
-// bucket serves.
+// What a leaf (the part of a query that reads one selector) needs of a bucket: the resolution to read, the aggregate of
+// downsampled windows, and the steps that the bucket serves.
 import type { TimeRange } from '../block-choice.ts'
 import type { Aggregate } from '../downsampling/downsampled.ts'
 import type { LookedAt } from '../downsampling/spread.ts'
@@ -41,7 +41,7 @@ export function selectorOf(leaf: Leaf, resolution: Resolution): HistorySelector 
   }
 }
 
-/** @param func a function of a range; '' if there is none. */
+/** @param func the PromQL function that takes the range selector; '' if there is none. */
 export function useBy(func: string): Pick<SampleUse, 'aggregate' | 'isCounter'> {
   const aggregate = aggregates.get(func) ?? 'average'
   return { aggregate, isCounter: aggregate === 'counter' || func === 'resets' }

@@ -21,8 +21,8 @@ export function localStorage(
     const compiled = compileMatchers(matchers)
     return remote.filter(({ labels }) => compiled.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
   }
-  // The query's own signal would charge its reservation for every batch. Instead, the history thread reserves room for
-  // one.
+  // Requests get a signal of their own. With the query's signal, every batch would be charged to the query's memory
+  // reservation, although the history thread already reserves room for one batch.
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q): Promise<A[]> => {
     const signal = new Cancel()
     const cancel = (): void => signal.cancel()

@@ -1,6 +1,6 @@
-// Release 0.3 has no ledger. It lists the deletions that the storage has applied in history/deletions.json, and its
-// nodes pass them on to the others. They are added to the ledger, or they would count as missed and be repeated. The
-// file stays as it is.
+// Adds the deletions of release 0.3 to the ledger, the storage's list of applied deletions. Otherwise they would count
+// as missed, and be repeated. That release has no ledger: it lists them in history/deletions.json, and its nodes pass
+// them on to the others. The file stays as it is.
 import { deletionShape } from '../deletions.ts'
 import { recordOnly } from '../../shards/shared/ledger.ts'
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
@@ -18,6 +18,7 @@ export async function recordOlderDeletions(
   append: (deletion: BatchDeletion) => Promise<unknown>,
 ): Promise<void> {
   for (const deletion of state.deletions) {
+    // Only deletions that come from a ledger have `isInherited`
     if (deletion.isInherited !== undefined || recorded.has(deletion)) continue
     await append(recordOnly(deletion))
     recorded.add(deletion)

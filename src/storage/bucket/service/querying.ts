@@ -89,13 +89,13 @@ const scrapedAgainMs = 60_000
 
 /** The times that need the bucket, according to its last list. */
 type BucketTimes = Readonly<{
-  /** Those at which this server's series are evaluated in the history thread. */
+  /** Times at which this server's series are evaluated in the history thread. */
   own: readonly TimeRange[]
   /**
    * Times that are read even without a gap: `own`, and those of other servers and of blocks that could not be listed.
    */
   always: readonly TimeRange[]
-  /** Those at which a partner can fill gaps. */
+  /** Times at which a partner can fill gaps. */
   fillable: readonly TimeRange[]
 }>
 
@@ -161,7 +161,7 @@ export class HistoryQueries {
     return this.#onlyIn(skipped, leaf, scope)
   }
 
-  /** The parts of a range that only these blocks of other nodes have. */
+  /** The parts of `wanted` whose samples are only in the `skipped` blocks of other nodes. */
   #onlyIn(skipped: readonly SourceExtent[], wanted: TimeRange, scope: ReadScope): MissingPart[] {
     if (skipped.length === 0) return []
 

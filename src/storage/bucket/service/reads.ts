@@ -23,7 +23,7 @@ import type { RawReadDependencies } from './raw-reads.ts'
 
 type ReadDependencies = Readonly<{ storage: LocalStorage; clock: Clock; memory: ThreadMemory }>
 
-/** After this much work, a query lets responses of the bucket, cancellations and other queries in. */
+/** After this much work, a query yields, so that the thread can handle responses, cancellations and other queries. */
 const sliceMs = 20
 /** Memory for a series in a response to the series API, here and on the main thread. */
 const listedSeriesBytes = 400
