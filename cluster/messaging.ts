@@ -35,7 +35,7 @@ export function notify<Q>(bus: Bus, subject: RequestSubject<Q, null>, request: N
   bus.publish(subject, { body: request })
 }
 
-/** Responds with the handler's result, or with its error. A result that is no promise is sent at once. */
+/** Responds with the handler's result, or with its error. A result that is not a promise is sent at once. */
 export function serve<Q, A>(
   bus: Bus,
   subject: RequestSubject<Q, A>,

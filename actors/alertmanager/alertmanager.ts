@@ -1,12 +1,14 @@
-// An Alertmanager that only uses ports: it takes alerts, notifies, and applies configurations. server.ts adds sockets,
-// files and signals.
+// The core of the Alertmanager: it takes alerts, notifies, and applies configurations. It reaches the outside only
+// through ports; src/server/ adds sockets, files and signals.
 //
 //   POST alerts ─▶ store (merged) ─▶ inhibitor ─▶ routing tree ─▶ groups ─▶ pipeline ─▶ receivers
 //
 // This class has everything that survives a change of the configuration: alerts, silences, the notification log, the
-// connection to peers, and decisions. Each saved configuration runs beside that of the file, with a tree and a pipeline
-// of its own. Merging them into one would be shorter, but then tenants would share templates and credentials, and each
-// save would interrupt the retries of all of them.
+// connection to peers, and the record of recent notification decisions.
+//
+// Each configuration that users have saved runs beside the configuration file, with its own routing tree and pipeline.
+// Merging the configurations would need less code, but then tenants would share templates and credentials, and each
+// save would interrupt the retries of all tenants.
 import { compareGroups, Dispatcher } from '../route/dispatcher.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { TestResult } from '../../protocols/http/deliveries.ts'
@@ -60,7 +62,7 @@ export type AlertmanagerOptions = Readonly<{
   matcherMode: MatcherMode
   /** Without a slash at the end. */
   externalUrl: string
-  /** How long a peer waits for each peer before it, which notifies first. */
+  /** Peers notify in a fixed order. A peer waits this long for each peer that precedes it. */
   peerTimeoutMs: number
   /** No notification is sent until this time after the start. */
   startDelayMs: number
@@ -124,22 +126,20 @@ type Running = Readonly<{
 /** The progress of one request with alerts. */
 class PostRequest {
   readonly stored: Alert[] = []
-  /** Those of them that have a new version. */
+  /** The alerts of which this request has stored a new version. */
   readonly changed: Alert[] = []
   /** An error message for each invalid alert. */
   readonly problems: string[] = []
   /** The names of the alerts for which there was no memory. */
   readonly overflow: string[] = []
-  /**
-   * Keys of the alerts that later requests have updated while this one paused. Its own versions of them are outdated.
-   */
+  /** Keys of the alerts that later requests updated while this request paused, which makes its versions outdated. */
   readonly superseded = new Set<string>()
 }
 const alertsPerSlice = 1_000
 
 const notSuppressed = Object.freeze({ silencedBy: Object.freeze([]), inhibitedBy: Object.freeze([]) })
 
-/** How long notifications that are being sent may take at the end, and when a configuration is replaced. */
+/** How long notifications that are being sent may take at shutdown, and when a configuration is replaced. */
 const sendingMsMax = 10_000
 
 export class Alertmanager {
@@ -155,6 +155,7 @@ export class Alertmanager {
   readonly #steps: ClockSteps
   readonly #pipelineClock: Clock
   readonly #metrics: AlertmanagerMetrics
+  /** By owner: null for the configuration file, '' for a configuration saved without a tenant, or else the tenant. */
   readonly #running = new Map<ConfigOwner, Running>()
   /** Also has replaced routes, whose groups a response may still be listing. */
   readonly #partsOfRoute = new WeakMap<Route, Pick<Running, 'routeLabels' | 'intervals'>>()
@@ -167,7 +168,7 @@ export class Alertmanager {
 
   constructor(options: AlertmanagerOptions, deps: AlertmanagerDependencies) {
     this.options = options
-    // The pipeline must not compare alerts with a clock that has stepped before their times have followed
+    // The pipeline reads the time through `nowMs`, which first adjusts the times of alerts if the clock has stepped
     const { clock } = deps
     this.#pipelineClock = {
       nowMs: () => this.nowMs(),
@@ -352,7 +353,7 @@ export class Alertmanager {
     if (before !== undefined) this.#retire(before)
   }
 
-  /** The alerts of the store, and the resolved ones that it has removed but of which groups still have to notify. */
+  /** All alerts in the store, plus resolved alerts that the store has removed but a group has yet to notify. */
   retained(groups = this.#allGroups()): Alert[] {
     const alerts = new Map<string, Alert>()
     for (const group of groups) for (const alert of group.alerts()) alerts.set(alert.identity.key, alert)
@@ -415,7 +416,7 @@ export class Alertmanager {
         continue
       }
       request.changed.push(stored)
-      // Its groups have sent the resolution already, or are about to
+      // No need to route the alert again: its groups have already sent the resolution, or are about to
       if (before !== undefined && isResolved(before, nowMs) && isResolved(stored, nowMs)) continue
       request.stored.push(stored)
       for (const earlier of this.#posting) earlier.superseded.add(alert.identity.key)
@@ -471,7 +472,10 @@ export class Alertmanager {
     if (before === undefined) events?.record(alertCreated(stored, nowMs))
   }
 
-  /** Adds alerts that inhibit others first, so that the inhibited ones are not notified. */
+  /**
+   * Passes a request's alerts to the inhibitors and then to the routes, so that inhibited alerts are not notified.
+   * Returns the request's error messages.
+   */
   #dispatch({ stored, problems, overflow, superseded }: PostRequest): string[] {
     const { clock } = this.#deps
     const startedMs = clock.monotonicMs()

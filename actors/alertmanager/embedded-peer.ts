@@ -81,7 +81,7 @@ export class EmbeddedPeer implements Peer {
   #notBeforeMs: number
   /** Notifications wait for this promise. Null once the peer has settled. */
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
-  /** The latest hold after a partition (cluster/shared-state/rejoin.ts) that has ended. */
+  /** Notifications are held after each partition (cluster/shared-state/rejoin.ts). This is the last hold that ended. */
   #endedHold: NotificationHold | null = null
   /** The hold for which settling has last restarted. */
   #seenHold: NotificationHold | null = null
@@ -124,8 +124,8 @@ export class EmbeddedPeer implements Peer {
       }
       gossipGauges(metrics, { ...counts, name: this.name, position: () => this.position(), health: counts.failed })
     }
-    // Not at once, so that the server can add the saved configurations, whose inhibitions apply to the restored alerts
-    // too
+    // The first poll is delayed, so that the server can add the saved configurations, whose inhibitions also apply to
+    // the restored alerts
     this.#timer = clock.after(pollEveryMs, () => this.#poll())
   }
 
@@ -189,7 +189,8 @@ export class EmbeddedPeer implements Peer {
     this.#timer.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
 
-    // Ended alerts cannot be renewed. So none end just after a stall, during which their senders could not repeat them.
+    // Do not end expired alerts just after a stall: their senders could not repeat them during the stall, and an ended
+    // alert cannot be renewed.
     if (!hasStalled) alerts.endExpired()
     if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
 

@@ -80,8 +80,8 @@ export class AlertmanagerMetrics {
       ['subscriber'],
     )
     this.#handedOver = [handedOver.labels('dispatcher'), handedOver.labels('inhibitor')]
-    // These are always 0, because creating a group cannot fail and their number is not limited. Rules that watch them
-    // find a series
+    // These counters are always 0, because creating a group cannot fail and the number of groups is not limited. They
+    // exist so that alerting rules written for Alertmanager find their series.
     for (const [name, help] of groupFailureCounters) metrics.counter(name, help)
     metrics.collect(() => this.#collect())
   }
@@ -134,8 +134,8 @@ export class AlertmanagerMetrics {
   }
 
   /**
-   * Counts each alert once, also if it is in several groups: as suppressed if one group is muted for it,
-   * as active if one group has notified of it.
+   * Counts each alert once, even if it is in several groups: as suppressed if any group has muted it, otherwise as
+   * active if any group has processed it.
    */
   #byState(groups: readonly AlertGroup[]): MetricFamily['samples'] {
     const found = new Map<AlertIdentity, State>()

@@ -53,7 +53,7 @@ export class ClockCheck {
   #lastOwnOffsetMs: number
   /** Since when this node's clock has neither jumped nor been in doubt. The longer time wins a tie. */
   #trustedSinceMs: number
-  /** `doubtMs` after the clock was last wrong. Agreement with another clock ends the doubt early. */
+  /** The doubt ends `doubtMs` after the clock was last wrong, or as soon as another node's clock agrees with it. */
   #doubtedUntilMs = -Infinity
 
   constructor(clock: Clock, own: NodeId) {

@@ -1,5 +1,5 @@
-// The changes to the table by which an operator drains nodes or takes one back, and the check before a node gets
-// targets on loopback. Null means that there is nothing to change.
+// Computes the changes to the table by which an operator drains nodes or makes a drained node a member again. A result
+// of null means that there is nothing to change. Also validates requests that assign loopback targets to a node.
 import { isNamedAfter } from '../../cluster/placement/local-targets.ts'
 import { nodeLabelName } from '../../cluster/placement/work-item.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'

@@ -5,7 +5,7 @@ import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 /** A container may get a new host name at each start. */
 const formerNamesMax = 32
 
-/** Adds names, oldest first. Returns the same entry if it has them all. */
+/** Adds names, oldest first. Returns the same entry if it already has all of the names. */
 export function withFormerNames(node: ClusterNode, names: readonly string[]): ClusterNode {
   const known = node.formerNames ?? []
   const added = [...new Set(names)].filter((name) => name !== node.name && !known.includes(name))

@@ -27,7 +27,7 @@ export class FullNodes {
     return this.#nodes.has(node)
   }
 
-  /** Notes what another node says of itself: in a heartbeat, or without NATS in a poll. */
+  /** Notes whether another node reports that it is full: in a heartbeat, or in a poll by HTTP while NATS is down. */
   setFull(node: NodeId, isFull: boolean): void {
     if (node === this.#own) return
     if (isFull) this.#nodes.add(node)

@@ -32,6 +32,7 @@ export function writeIdentity(disk: Disk, directory: string, identity: Identity)
   replaceFile(disk, path, utf8Bytes(JSON.stringify(identity) + '\n'))
 }
 
+/** Returns 0 if the file is missing or damaged. */
 export function readEpoch(disk: Disk, directory: string): number {
   const path = `${directory}/epoch`
   return disk.exists(path) ? Number(utf8Text(disk.read(path))) || 0 : 0

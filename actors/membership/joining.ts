@@ -152,6 +152,7 @@ async function foundHive(
   options: MembershipOptions,
   deps: MembershipDependencies,
 ): Promise<void> {
+  // A restored backup says which machine scrapes each loopback target. A string describes damage to that file.
   const restored = readTargetOwners(deps.disk, restoredOwnersPath(options))
   if (typeof restored === 'string')
     deps.logger.warn(
@@ -190,7 +191,7 @@ async function becomeMember(
   // The node is a member now, so it saves the table and its identity for the next start
   localTable.startSaving()
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
-  // The table has the owners now. A later hive on this directory must not get outdated ones
+  // Only the table says now who scrapes loopback targets. A later hive on this directory must not read the old file
   deps.disk.remove(directoryOf(restoredOwnersPath(options)))
 
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
@@ -266,7 +267,7 @@ async function writeOwnEntry(
 ): Promise<NodeId | 'must-set-data-aside'> {
   const { name } = options
   const { address, certificate } = reachedBy(options)
-  // The callback runs again whenever another node wins the write, and its last run decides these two
+  // The callback runs again whenever another node wins the write, and its last run sets these two variables
   let number = identity?.number ?? 0
   let mustSetDataAside = false
   await localTable.change((table) => {

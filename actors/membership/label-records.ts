@@ -1,6 +1,7 @@
-// Copies the label `__promhive_node__` of local targets into the table's records. A node that does not see the label
-// then agrees on the target's machine all the same: it may run a release up to 0.9, or not have loaded the label yet.
-// For the same reason, a target keeps its machine when the label is removed.
+// The label `__promhive_node__` names the node that scrapes a local target, such as localhost:9100. This file copies
+// that choice into the table (`localInstances`), so that nodes that do not see the label choose the same machine. Such
+// nodes run a release up to 0.9, or have not loaded the label yet. Because of this record, a target also keeps its
+// machine when the label is removed.
 import { localInstancesMax, withRecords } from '../../cluster/placement/local-records.ts'
 import { nodeNamed, type Machines } from '../../cluster/placement/local-targets.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
@@ -13,8 +14,8 @@ const keyOf = ({ hash, node }: LocalInstance): string => `${hash} ${node}`
 export class LabelRecords {
   readonly #localTable: Pick<LocalTable, 'change'>
   /**
-   * The labels that the table has had already. Each label replaces another record only once, so that two nodes with
-   * different labels do not overwrite each other's records for ever.
+   * The keys of the records that this node has already written or found in the table. Each of them replaces another
+   * record only once, so that two nodes with different labels do not overwrite each other's records for ever.
    */
   #written: ReadonlySet<string> = new Set()
   #isWriting = false

@@ -39,7 +39,7 @@ const format: StateFormat<Readonly<{ table: string }>> = {
   shape: object({ table: text }),
   checked: ({ table }) => table,
 }
-/** How long the disk counts as slow after a slow save, during which nothing else could measure the disk. */
+/** How long the disk counts as slow after a slow save. A save blocks the thread, so nothing else measures its delay. */
 const afterSlowSaveMs = 60_000
 /**
  * Added to the revision of a restored table, so that members that still change the old table never reach the restored
@@ -303,7 +303,10 @@ export class LocalTable {
   }
 }
 
-/** A restore adds `revisionsAhead`. Half of that is proof enough, because the old table may have changed since. */
+/**
+ * A restore adds `revisionsAhead` to the revision. A difference of half as much already counts as a restore, because
+ * the old table's revision may have grown since.
+ */
 function isRestoredSince(old: ClusterTable, table: ClusterTable): boolean {
   return table.revision - old.revision > revisionsAhead / 2
 }

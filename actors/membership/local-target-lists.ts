@@ -1,5 +1,5 @@
-// Before an assignment, asks each member which targets it has with the given values of `instance`. A job may be in the
-// configuration of only one node.
+// Before `promhive cluster assign` gives loopback targets to a node, asks each member for its targets with the given
+// values of `instance`. All members are asked, because a job may be in the configuration of only one node.
 import { sendRequest, serve } from '../../cluster/messaging.ts'
 import { isMember } from '../../cluster/placement/local-targets.ts'
 import { lacks, type NodeFacts } from '../../cluster/placement/node-facts.ts'
@@ -41,7 +41,7 @@ export class LocalTargetLists {
   async #of(table: ClusterTable, node: NodeFacts, instances: readonly string[]): Promise<readonly ListedLocalTarget[]> {
     const { number, name, absence } = node
     const canRespond = number !== this.#own && absence === undefined && nodeSupports(table, number, 'localTargetLists')
-    // Any other node is taken to have this node's targets, except those that it is known to lack
+    // A node that cannot be asked is assumed to have this node's targets, except those that it is known to lack
     if (!canRespond)
       return listOf(
         this.#ownTargets().filter((target) => !lacks(node, target)),

@@ -44,7 +44,7 @@ export class LostTable {
   #pollsWithTable = 0
   #isPolling = false
   #hasWarned = false
-  /** The last sign that no restore was needed: NATS had the table, or the hive seemed to be on other servers. */
+  /** When a restore last seemed unnecessary: NATS had the table, or the hive seemed to be on other servers. */
   #lostSinceMs: number
 
   constructor(own: NodeId, localTable: LocalTable, { clock, logger, isNatsMoving }: LostTableDependencies) {
@@ -99,7 +99,7 @@ export class LostTable {
       this.#hasWarned = false
 
       const lacksLatestChanges = inNats.revision < ownTable.revision || inNats.rows.length < ownTable.rows.length
-      // An empty change writes this node's newer table back. It has no time for retries, which later polls make.
+      // An empty change writes this node's newer table back. The deadline is 0, because later polls retry.
       if (lacksLatestChanges) await localTable.change(() => ({}), 0)
       return
     }

@@ -19,8 +19,8 @@ export type MemberParts = Readonly<{
 }>
 
 /**
- * Added to the table's revision by a forced drain. The highest revision wins, and nodes that were given up may still be
- * running and add `revisionsAhead` each time they restore their table.
+ * Added to the table's revision by a forced drain. It is large because the highest revision wins, and the drained nodes
+ * may still be running and add `revisionsAhead` each time they restore their table.
  */
 const takeoverRevisions = 1000 * revisionsAhead
 

@@ -50,8 +50,8 @@ export interface WorkShare {
    */
   mayRunElsewhere?(item: WorkItem): boolean
   /**
-   * Whether the next owner of a target may continue none of its series. It may know the target with other labels while
-   * an edit is rolled out, and the node on the machine of a local target may not have that target at all.
+   * Whether a target's series may end when another node takes the target over. While an edit is rolled out, the next
+   * owner may know the target with other labels. And the node on a local target's machine may lack that target.
    */
   mayEndOnHandover?(item: WorkItem): boolean
   /** Calls the handler when this node may have gained or lost items. Returns a function that unsubscribes. */
@@ -237,7 +237,10 @@ export interface Membership {
    * @param step returns null if no change is necessary.
    */
   changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
-  /** Keeps out the releases that cannot read dense blocks, unless a member runs one. Throws UNAVAILABLE. */
+  /**
+   * Bars releases that cannot read dense blocks from the hive. Does nothing while a member runs such a release. Throws
+   * UNAVAILABLE.
+   */
   requireDenseFormat(): Promise<void>
   /**
    * Adds the shard that a split has created (cluster/placement/plan-splits.ts).
@@ -248,7 +251,7 @@ export interface Membership {
   reshard(shards: number): Promise<void>
   /** The revision of a node's table at its last heartbeat. */
   revisionOf(node: NodeId): number
-  /** Supplies facts as the storage opens. Those that are left out stay as they are. */
+  /** Connects the parts of the storage as they open. Fields that are left out keep their current values. */
   attachStorage(facts: Partial<StorageFacts>): void
   /** A node's disk space at its last heartbeat; undefined if it is starting, or runs an older release. */
   diskOf(node: NodeId): DiskReport | undefined

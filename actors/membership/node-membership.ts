@@ -271,7 +271,7 @@ export class NodeMembership implements Membership {
       this.#lifeCycle.send({ type: 'admitted' })
   }
 
-  /** Whether this node may lack samples that other nodes write. */
+  /** Whether this node may lack the samples of other nodes, because it is partitioned or JetStream is unresponsive. */
   get isApart(): boolean {
     return this.isPartitioned || this.#storage.isLogUnresponsive()
   }
@@ -465,8 +465,8 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * Gives the targets on loopback with these instances to a node's machine, and returns what has become of each. Throws
-   * NOT_FOUND, BAD_REQUEST or UNAVAILABLE.
+   * Gives the targets on loopback with these instances to a node's machine, and returns the result for each target.
+   * Throws NOT_FOUND, BAD_REQUEST or UNAVAILABLE.
    */
   async assign(node: NodeId, instances: readonly string[]): Promise<readonly AssignedTarget[]> {
     checkAssignment(this.table, node, instances)

@@ -29,8 +29,8 @@ export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
 }
 
 /**
- * Whether the sender knows of a node that joined at this revision. Early builds of 0.1 send no revision, and count as
- * knowing, so that the new node does not wait for them.
+ * Whether the sender knows of a node that joined at this revision. Early builds of 0.1 send no revision, and are
+ * assumed to know, so that the new node does not wait for them.
  */
 export function knowsOfJoin({ revision }: Heartbeat, joinedRevision: number): boolean {
   return revision === 0 || revision >= joinedRevision

@@ -1,6 +1,6 @@
-// Releases up to 0.8 record no machine for a probe of a loopback address: any node that has the probe may run it. If
-// only one node has it, it must stay there. So that node records it during the upgrade, or it would go to the oldest
-// member, and nobody would run it.
+// Keeps probes of loopback addresses running during an upgrade from a release up to 0.8. Those releases record no
+// machine for such a probe: any node that has the probe may run it. Newer releases give a probe without a record to
+// the oldest member, which may lack it. So a node records itself as the owner of each probe that only it has.
 import { lacks } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Assignment } from '../../cluster/placement/work-owner.ts'

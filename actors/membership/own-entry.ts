@@ -31,7 +31,7 @@ export class OwnEntry {
     this.#formerNames = nodeOf(deps.membership.table, deps.membership.number)?.formerNames ?? []
   }
 
-  /** The first call starts to publish at once, because the other nodes cannot learn this behind a partition. */
+  /** The first call starts to publish at once, because a later partition would hide the fact from other nodes. */
   noteReceivedWrite(): void {
     if (this.#hasReceivedWrite) return
     this.#hasReceivedWrite = true
@@ -62,7 +62,7 @@ export class OwnEntry {
     const entry = nodeOf(table, number)
     if (entry === undefined || fence !== null) return null
 
-    // These must be checked again and again, because an older release drops them when it changes the table.
+    // These fields are checked on every call, because an older release drops them when it changes the table.
     const reads = newestFormat
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation

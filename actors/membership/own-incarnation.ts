@@ -64,7 +64,10 @@ export class OwnIncarnation {
     return own !== null && inTable.epoch >= own.epoch && inTable.id !== own.id
   }
 
-  /** Explains a newer epoch by this node's entry in the table. departed-writers.ts makes one without a process. */
+  /**
+   * Explains, from this node's entry in the table, why a newer epoch exists. The cause need not be another process:
+   * departed-writers.ts raises the epoch of a drained node that has been gone for long.
+   */
   whySuperseded(entry: ClusterNode | undefined): string {
     if (entry?.incarnation !== undefined && this.isSupersededBy(entry.incarnation))
       return 'a newer process has started as this node, probably on a copy of its data directory'

@@ -2,8 +2,8 @@
 //
 // The new servers start empty, and the hive continues as it does when NATS has lost its storage. But the operator must
 // be able to tell the two apart. A log that was in use when the table announced the move is *retired*: its end is
-// expected. The loss of any later log is a failure again. So is a takeover by `drain --dead`, before which nothing was
-// saved.
+// expected. The loss of any later log counts as a failure. So does a takeover by `drain --dead`, because the records
+// were not saved before it.
 import { logOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { lineageOf } from '../../protocols/bus/nats-generation.ts'
 import type { Offset } from '../../src/core/model/ids.ts'

@@ -24,7 +24,7 @@ export class RoundTrips {
   noteReport(node: NodeId, { sentMs, echo }: LatencyReport): void {
     const atMs = this.#clock.monotonicMs()
     this.#offsetsMs.set(node, sentMs - atMs)
-    // An echo from the future is meant for an earlier process of this node.
+    // An echo with a time in the future was meant for an earlier process of this node, whose clock had another origin.
     if (echo?.node === this.#own && echo.sentMs <= atMs)
       this.#measured.set(node, { roundTripMs: atMs - echo.sentMs, atMs })
   }

@@ -2,7 +2,7 @@
 // same numbers, so each would otherwise take the other's heartbeats and acks for its own.
 import type { Bus } from '../../cluster/ports.ts'
 
-/** @param scope see `scopeOf`. */
+/** @param scope the prefix of all subjects, from `scopeOf` in protocols/bus/cluster-table.ts; '' for none. */
 export function scopedBus(bus: Bus, scope: string): Bus {
   if (scope === '') return bus
   return {

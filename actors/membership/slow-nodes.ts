@@ -45,7 +45,7 @@ export class SlowNodes {
   /** What this node has declared to be slow; undefined if nothing is. */
   #declaredSlowPart: SlowPart | undefined
   #recoveryWaitMs: number = recoveryMs.first
-  /** `#recoveryWaitMs` after this node last declared itself slow, or renewed that declaration. */
+  /** The time at which this node last declared itself slow or renewed that declaration, plus `#recoveryWaitMs`. */
   #earliestRecoveryMs = -Infinity
   /** The nodes that are treated as slow, which may be fewer than have declared it. */
   #treatedAsSlow: ReadonlyMap<NodeId, SlowPart> = new Map()
@@ -107,7 +107,7 @@ export class SlowNodes {
     return slow?.part
   }
 
-  /** Of the nodes that have declared themselves slow, those that the hive can do without. */
+  /** Selects as many of the nodes that have declared themselves slow as the hive can do without. */
   #chooseSlowNodes(alive: readonly NodeId[], majority: number): ReadonlyMap<NodeId, SlowPart> {
     // A node without a report may be a planner of an older release, which would move nothing.
     if (alive.some((node) => this.#reports.get(node) === undefined)) return new Map()

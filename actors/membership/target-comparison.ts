@@ -24,7 +24,7 @@ const confirmationsMin = 3
 export type ComparedNode = Readonly<{ number: NodeId; checksum: number | undefined; isConfiguredAlike: boolean }>
 
 export class TargetComparison {
-  /** Of this node's targets at the last round. */
+  /** The checksum of this node's targets at the last round. */
   checksum = 0
   readonly #bus: Bus
   readonly #differences = new Map<NodeId, Difference>()

@@ -1,6 +1,7 @@
-// Carries the machines of local targets through a backup. The nodes of a restored hive get new numbers, so the backup
-// has their names. The founder copies these into the table, and each node takes its records from there when it joins.
-// Until then, nobody scrapes its targets. A single server keeps the file for a day, in case it founds that hive.
+// Saves in a backup which node scrapes each local target, such as localhost:9100. The nodes of a restored hive get new
+// numbers, so the backup identifies them by name. The founder copies the list into the table (`awaitedOwners`), and
+// each node claims its targets from there when it joins. Until then, nobody scrapes that node's targets. A single
+// server keeps the file for a day, in case it founds a hive.
 //
 //   ‹backup or restored data›/target-owners/nodes.json   {nodes, check}; the oldest member comes first
 import { withRecords } from '../../cluster/placement/local-records.ts'
@@ -30,14 +31,14 @@ export function writeTargetOwners(disk: Disk, path: string, table: ClusterTable)
   writeState(disk, path, format, { nodes: namedOwnersOf(table) })
 }
 
-/** Returns null if the file is missing, and the problem if it is damaged. */
+/** Returns null if the file is missing, and an error message if it is damaged. */
 export function readTargetOwners(disk: Disk, path: string): OwnersFile | string | null {
   return readState(disk, path, format)
 }
 
 /**
- * For a single server, which scrapes all local targets itself. If it founded a hive much later, that would wait for
- * machines that are long gone, and record healthy targets as down. Returns whether it has removed the file.
+ * Removes the file of a single server after a day, and returns whether it did. A hive that the server founded much
+ * later would otherwise wait for machines that are long gone, and record healthy targets as down.
  */
 export function expireTargetOwners(disk: Disk, dataDirectory: string, nowMs: number): boolean {
   const path = `${dataDirectory}/${targetOwnersFile}`
@@ -52,7 +53,7 @@ function namedOwnersOf(table: ClusterTable): NamedOwner[] {
   const successorOf = (node: ClusterNode): ClusterNode =>
     (hasLeft(node) ? members.find((member) => isOnMachineOf(placeOf(node), placeOf(member))) : undefined) ?? node
 
-  // A replacement stands for the drained node, whose records and names it has in effect
+  // A member on the machine of a drained node inherits that node's records and names
   const byName = Map.groupBy([...members, ...nodes.filter(hasLeft)], (node) => successorOf(node).name)
   const owners = Array.from(byName, ([name, same]) => ({
     name,

@@ -32,8 +32,8 @@ export const slowSyncMs = 1_000
 // Leadership. These are leases: they decide whether a query may skip asking NATS for the end of a log.
 
 /**
- * The longest that a new leader holds an ack for its predecessor to step down. A partitioned one has done so by then.
- * One whose heartbeats still claim the shard is connected, so it receives the records too.
+ * How long at most a new leader holds an ack until its predecessor steps down. A partitioned predecessor has stepped
+ * down by then. A predecessor whose heartbeats still claim the shard is connected, so it receives the records too.
  */
 export const claimedMsMax = unresponsiveMs + heartbeatEveryMs
 /** How long a former leader keeps sending acks, so that writers get them while its successor holds its own. */

@@ -154,7 +154,7 @@ export class WorkAssigner {
     if (isGapShort) this.assign({ node, stoppedMs: lastWorkedMs - unwrittenMs })
   }
 
-  /** A node that has taken all work after a reload keeps it until the others' heartbeats repeat its new checksum. */
+  /** After a reload, a node of release 0.1 does all work until the others' heartbeats repeat its new checksum. */
   #takeShareBackFrom(node: NodeId): void {
     // Giving up all work first causes a handover, which pauses the rule groups here until that node has stopped them
     this.work.update(allWorkOn(node, this.#node.table.work))

@@ -1,8 +1,8 @@
-// Knows which nodes take work (the candidates), why each other node does not, and since when. All reasons for which a
-// whole node loses its work meet here. For single jobs, see offered-jobs.ts.
+// Tracks which nodes take work (the candidates), why each other node does not, and since when. This file combines all
+// reasons for which a node loses all of its work. For single jobs, see offered-jobs.ts.
 //
-// A node is idle if it is no candidate, for whatever reason. The `idleMs` of `liveness` and `unreached` is narrower: it
-// measures only for how long a node has been unresponsive or shutting down.
+// A node is idle if it is not a candidate, for whatever reason. The `idleMs` of `liveness` and `unreached` is narrower:
+// it measures only for how long a node has been unresponsive or shutting down.
 import { candidatesOf, mayHoldSlots, type Absence, type NodeCondition } from '../../cluster/placement/node-facts.ts'
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft } from '../../protocols/http/node-states.ts'

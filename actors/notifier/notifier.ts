@@ -44,7 +44,7 @@ export type NotifierDependencies<R> = Readonly<{
 /** The label `alertmanager` in the metrics of the Alertmanager in this process. */
 const ownLabel = 'embedded'
 
-/** `relabel`: the entry's own alert_relabel_configs. */
+/** How to reach one separate Alertmanager. `relabel` is its entry's alert_relabel_configs; null if there are none. */
 export type AlertmanagerConnection = Readonly<{
   /** The options of `client`. */
   http: AlertmanagerOptions['http']
@@ -193,7 +193,10 @@ export class Notifier<R> {
     }
   }
 
-  /** The separate Alertmanagers to which alerts are sent, for other requests to them. `url` is that of their alerts. */
+  /**
+   * The separate Alertmanagers to which alerts are sent, for callers that send them other requests. Each `url` is the
+   * endpoint to which alerts are posted.
+   */
   connections(): AlertmanagerConnection[] {
     return [...this.#entries.values()].flatMap(({ alertmanagers, client, options, relabelAlerts: relabel }) =>
       Array.from(alertmanagers.keys(), (url) => ({

@@ -70,7 +70,8 @@ export function compareGroups(a: AlertGroup, b: AlertGroup): number {
 }
 
 /**
- * Like the notification log, this ignores the position of a route. Routes with the same key are paired in their order.
+ * Identifies a route across a reload. Like the notification log, the key ignores the route's position in the tree. Old
+ * and new routes with the same key are paired in their order.
  */
 function takeoverKey({ key, receiver }: Route): string {
   return JSON.stringify([key, receiver])

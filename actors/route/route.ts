@@ -79,14 +79,17 @@ export class RouteActor implements RouteWork {
     else joined.push(alert)
   }
 
+  /** Records the alerts that `add` has added, and schedules the first flush of each new group. */
   commit(): void {
     if (this.#joined.size === 0) return
     const { clock, decisions, events, pipeline } = this.#deps
     const nowMs = clock.nowMs()
     for (const [entry, alerts] of this.#joined) {
       const { group } = entry
+      // A `dueMs` of Infinity marks a new group, which has no schedule yet
       if (group.dueMs === Infinity) pipeline.chooseKey(group)
-      // Senders repeat a resolved alert for 15 minutes, and each flush removes it from its group again
+      // Resolved alerts are not recorded as having joined: senders repeat one for 15 minutes, and it rejoins its group
+      // after each flush
       const firing = alerts.filter((alert) => !isResolved(alert, nowMs)).map(({ identity }) => identity)
       if (firing.length > 0) decisions.note(group.key, 'joined', nowMs, firing)
       if (events !== null) for (const alert of alerts) events.record(alertGrouped(group, alert, nowMs))
@@ -95,6 +98,7 @@ export class RouteActor implements RouteWork {
     this.#joined.clear()
   }
 
+  /** Schedules a new group. If the group existed before a reload, it continues with that schedule. */
   #begin(entry: Entry, alerts: readonly Alert[], nowMs: number): void {
     const { clock, startMs } = this.#deps
     const { group } = entry
@@ -139,8 +143,8 @@ export class RouteActor implements RouteWork {
 
   /**
    * Returns the monotonic time of a new group's first flush: `group_wait` after the start of its first alert, which all
-   * peers know. If this time has passed, the group may be older than this process or configuration. Then it continues
-   * with its earlier schedule, so that peers stay synchronized and nobody is notified early.
+   * peers know. If this time has passed, the group may be older than this process or configuration. It then continues
+   * from its last notification, so that peers stay synchronized and nobody is notified early.
    */
   #firstDueMs(group: AlertGroup, alerts: readonly Alert[], nowMs: number, monotonicMs: number): number {
     const startsAtMs = alerts.reduce((first, { startsAt }) => Math.min(first, startsAt.ms), nowMs)

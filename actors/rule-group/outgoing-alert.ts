@@ -5,7 +5,8 @@ import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
 /**
  * Converts an alert of a rule to what Alertmanagers get.
  * @param expr the rule's expression.
- * @param rule see AlertOrigin.
+ * @param rule names the rule in the same way on all nodes. If given, the alert gets an `origin`, which the embedded
+ * Alertmanager uses.
  */
 export function outgoing(alert: SentAlert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
   const { labels, activeAtMs, beganAtMs, firedAtMs, seenAtMs, hasExpired } = alert

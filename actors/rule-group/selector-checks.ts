@@ -1,9 +1,13 @@
-// Finds the rules of this node that cannot have a result, because a selector finds nothing
+// Finds the rules of this node that cannot have a result, because one of their selectors matches no series
 // (src/alerting/rules/selectors/).
 //
-// The checks run beside the evaluations, once in thirty intervals. Counting series in the evaluations was rejected: it
-// would say nothing of the time before a start, and a selector with a long range would hide a vanished metric for as
-// long.
+// The checks run apart from the evaluations. Each selector is checked at least once in a period, which is thirty
+// evaluation intervals and has several rounds. Counting series during the evaluations would be simpler, but it would
+// say nothing about the time before a start, and a selector with a long range would hide a vanished metric for the
+// length of that range.
+//
+// A rule's need says which of its selectors must match series for it to have a result. A watch keeps the results of one
+// selector's checks. A group's owner is the set of labels of its tenant, and is empty for a group without a tenant.
 import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
@@ -36,7 +40,7 @@ import { StoredSeries, type SeriesReads } from '../../src/alerting/rules/selecto
 export type SelectorSource = Readonly<{
   reads: (signal: AbortSignal) => SeriesReads
   lookbackMs: number
-  /** Whether rules also read current series of other servers, of which the shards know nothing. */
+  /** Whether rules also get current series by remote read. The checks see only the series in the shards. */
   readsRemote: () => boolean
   /** --blind-spots.expect-after */
   expectAfterMs: number
@@ -49,7 +53,7 @@ export type SelectorChecksDependencies = SelectorSource &
 const intervalsPerPeriod = 30
 const roundsPerPeriod = 15
 const periodMsRange = [15_000, 900_000] as const
-/** Diagnoses take dozens of reads, so further ones wait for the next round. */
+/** Diagnosing why a selector is empty takes dozens of reads, so diagnoses above this limit wait for the next round. */
 const diagnosesPerRoundMax = 100
 /** The time that discovery needs after a start, before the first scrapes. */
 const discoveryMs = 10_000
@@ -68,7 +72,7 @@ export class SelectorChecks {
   #applied: Configuration | null = null
   /** By `labelsKey` of the owner. */
   #owners = new Map<string, OwnerChecks>()
-  /** By the name of a metric, the keys of the owners whose rules record it, on any node. */
+  /** For each recorded metric, the keys of the owners whose rules record it, on any node. The key '' means no owner. */
   #recorders = new Map<string, Set<string>>()
   /** The findings of the last round. */
   #vanishedMetrics: VanishedMetric[] = []
@@ -79,7 +83,7 @@ export class SelectorChecks {
     this.#deps = deps
     const help = 'Is 1 for each rule that needs a metric which has vanished while its targets are up.'
     this.#vanished = deps.metrics.gauge(vanishedMetricsName, help, ['rule_group', 'rule', 'metric'])
-    // A dismissal takes effect before the next round
+    // Updating the gauge at each collection lets a user's dismissal take effect before the next round
     deps.metrics.collect(() => (this.#setGauge(), []))
   }
 
@@ -115,7 +119,8 @@ export class SelectorChecks {
   }
 
   /**
-   * What `find` says about the selectors that leave a rule without a result. `isRecorded`: a rule records the metric.
+   * Returns the findings about the selectors that leave a rule without a result.
+   * @param find returns the finding about one selector, or null. `isRecorded` says that a rule records its metric.
    */
   #unmet<T>(
     group: RuleGroup,
@@ -177,7 +182,7 @@ export class SelectorChecks {
     if (((await this.#checkDue()) || isNew) && isRunning()) await takeSlices(this.#publish(), clock, isRunning)
   }
 
-  /** Selectors that remain keep their state. */
+  /** Builds the needs and watches of a configuration. Selectors that it still has keep their watches. */
   *#apply(configuration: Configuration): Steps<void> {
     const owners = new Map<string, OwnerChecks>()
     for (const { owner = [], rules } of configuration.own) {
@@ -208,7 +213,7 @@ export class SelectorChecks {
   }
 
   /**
-   * Reads one after the other, so that evaluations never queue behind more than one read.
+   * Checks the due selectors one after the other, so that evaluations never queue behind more than one read.
    * @returns whether any selector was due.
    */
   async #checkDue(): Promise<boolean> {

@@ -1,5 +1,5 @@
 // Steps a state machine that has no timers and no actions, and only says which state follows which. Unlike an actor it
-// has no mailbox: the owner sees the new state as soon as `send` returns, and does the work that belongs to it.
+// has no mailbox: the caller sees the new state as soon as `send` returns, and itself does that state's work.
 import {
   initialTransition,
   transition,

@@ -50,7 +50,8 @@ export class Pauses {
 
   /**
    * The end of the pause of a target or rule group; 0 if it is not paused.
-   * @param ones all texts by which an order can name it.
+   * @param name the name of the scrape pool or of the rule group.
+   * @param ones the target's URL, or all path endings by which an order can name the group's file.
    */
   untilMs(of: Pause['kind'], name: string, ...ones: readonly string[]): number {
     if (this.#pauses.size === 0) return 0

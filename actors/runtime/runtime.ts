@@ -52,7 +52,7 @@ export class ActorRuntime {
         ['kind'],
       ),
       restarts: metrics.counter('promhive_actor_restarts_total', 'Restarts of actors after a failure.', ['kind']),
-      // Dashboards and rules that were written for earlier releases refer to it
+      // Dashboards and rules that were written for earlier releases refer to this metric
       snapshotFailures: metrics.counter(
         'promhive_actor_snapshot_failures_total',
         'Always 0, because actors save no snapshots.',

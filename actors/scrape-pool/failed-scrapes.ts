@@ -25,7 +25,7 @@ export function summarizeScrapes(
   // If the whole hive runs on one machine, each port counts as a host of its own
   const isOnOneMachine = nodes.every(({ address }) => isLoopbackUrl(address))
   const hostOf = isOnOneMachine ? (url: string) => URL.parse(url)?.host ?? url : machineOf
-  // The default name of a node has its host name
+  // The default name of a node contains its host name
   const hiveMachines = new Set(nodes.flatMap(({ name, address }) => [splitHostPort(name).host, hostOf(address)]))
   const isOnHiveMachine = ({ target: { url } }: LastScrape): boolean => hiveMachines.has(hostOf(url))
 
@@ -34,7 +34,7 @@ export function summarizeScrapes(
   let hasSucceeded = false
   for (const scrape of scrapes) {
     const { target, health, lastScrapeMs } = scrape
-    // Another node would reach a different program at such an address
+    // Ignore local addresses, at which another node would reach a different program
     if (!isOnOneMachine && (isLoopbackUrl(target.url) || target.unixSocket !== '')) continue
     if (health === 'down') failed.push(scrape)
     if (health !== 'up' || isOnHiveMachine(scrape)) continue

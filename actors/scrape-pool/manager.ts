@@ -166,7 +166,7 @@ export class ScrapeManager {
       yield
     }
 
-    // Only now, because discovery reports the targets of removed jobs until the configuration is applied
+    // The groups of removed jobs are deleted last, because discovery reports them until the configuration is applied
     for (const [name] of removed) this.#groups.delete(name)
     if (problems.length > 0)
       throw new PromhiveError('CONFIG_INVALID', `cannot apply scrape configuration: ${problems.join('; ')}`)

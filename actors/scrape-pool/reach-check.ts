@@ -1,12 +1,12 @@
-// Hands the targets of a node that cannot reach them to the other nodes of its hive. Failed scrapes alone cannot tell
-// that from a real outage, so the node asks another one to request some of the targets. Scrapes never wait for this,
-// and record `up` 0 meanwhile.
+// Hands this node's scrape jobs to other nodes of the hive if only this node fails to reach their targets. Failed
+// scrapes look the same when the targets are really down, so the node asks a peer to request some of the targets. Such
+// an extra request is a probe, and nodes name its target by a key hash. Scrapes never wait for probes, and record `up`
+// 0 meanwhile.
+//
+// A failed scrape is suspicious if this node's own network may be the cause (failed-scrapes.ts).
 //
 // The node gives up its failing jobs in the same way as jobs that it cannot discover (cluster/placement/work-owner.ts).
-// That needs no majority, and the node keeps them if no other one can take them.
-//
-// Such an extra request is a probe, and nodes name its target by a key hash. A failed scrape is suspicious if this
-// node's own network may be the cause (failed-scrapes.ts).
+// That needs no majority, and the node keeps the jobs if no other node can take them.
 import { sendRequest, serve } from '../../cluster/messaging.ts'
 import { targetItem } from '../../cluster/placement/work-item.ts'
 import type { Bus } from '../../cluster/ports.ts'
@@ -110,8 +110,8 @@ export class ReachCheck {
 
   /** Hands jobs over if a peer reaches some failing targets, this node then does not, and the peer does again. */
   async #considerHandOver({ suspicious, outcome }: ScrapeSummary): Promise<void> {
-    // Divide the targets into parts of at most `probesMax`. The peer changes with each round, and the part once all
-    // peers have probed it.
+    // Divide the targets into parts of at most `probesMax`. Each round asks another peer, and the next part is used
+    // once all peers have probed this one.
     const parts = Math.ceil(suspicious.length / probesMax)
     const part = Math.floor(this.#rounds / Math.max(1, this.#peers.length)) % parts
     const sample = suspicious.filter((_, i) => i % parts === part)
@@ -169,7 +169,7 @@ export class ReachCheck {
       .filter((node) => membership.isAlive(node))
   }
 
-  /** Asks the peer of this round. One that does not respond has reached nothing. */
+  /** Asks the peer of this round. A peer that does not respond counts as having reached no target. */
   async #askPeer(targets: readonly number[]): Promise<ProbeResult> {
     const nothing = { reached: [], isScraping: false }
     const peers = this.#peers

@@ -14,7 +14,10 @@ export function configuredStatus(scrapePool: string, target: Target) {
   }
 }
 
-/** A target that no node of a hive scrapes. Every node that has it lists it, so it must be counted only once. */
+/**
+ * The status of a target that no node of a hive scrapes. Every node that has the target lists it, so it is marked as
+ * moving, like other targets that several nodes may list and that must be counted only once.
+ */
 export function unownedStatus(scrapePool: string, target: Target, why: string): ActiveTarget {
   return {
     ...configuredStatus(scrapePool, target),

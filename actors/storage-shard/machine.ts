@@ -3,8 +3,8 @@
 import { setup } from 'xstate'
 
 /**
- * A shard replays its log, and then alternates between periodic snapshots and cuts. Every cut is followed by a
- * snapshot.
+ * A shard replays its log, and then alternates between periodic snapshots and cuts. A cut writes a finished time window
+ * of the head as a block, and is always followed by a snapshot.
  *
  *   starting ──▶ replaying, or ready if an earlier machine has reached this state
  *   replaying ──caughtUp──▶ ready ──after untilSnapshot──▶ snapshotting ──snapshotEnded──▶ ready
@@ -68,8 +68,8 @@ export type ShardMachineInput = Readonly<{
   giveUpSnapshot: () => void
   /** Writes a snapshot synchronously. */
   lastSnapshot: () => void
-  /** Whether passed windows must be cut even during a replay, to bound memory. */
+  /** Whether finished windows must be cut even during a replay, to bound memory. */
   isFarBehind: () => boolean
-  /** Starts cutting the passed windows into blocks, and sends `cutEnded` at the end. */
+  /** Starts cutting the finished windows into blocks, and sends `cutEnded` at the end. */
   cut: () => void
 }>

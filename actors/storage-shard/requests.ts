@@ -284,7 +284,7 @@ function samples(
     total += columns.length
     if (total > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
     const labels = set.labels(i)
-    // twice, because the main thread gets a copy
+    // Reserves the size twice, because the main thread gets a copy
     context.memory.reserve(
       2 * (copiedBytes(labels) + seriesOverheadBytes + columns.length * sampleBytes + copiedBytes(columns.histograms)),
     )
@@ -323,7 +323,7 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
   const { head, blocks, cuts, compaction, deletions, shards } = state
   const done = { body: null }
   const count: Handlers['cardinality'] = (request, context) => {
-    // for the counts of the label pairs, and their fingerprints here and in the main thread
+    // Reserves memory for the counts of the label pairs, and for their fingerprints here and in the main thread
     context.memory.reserve(head.count * 5 + head.pairs.count * (request.withFingerprints === true ? 32 : 4))
     return { body: cardinality(head, request, context.shards) }
   }
@@ -343,13 +343,14 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
       return { body: { ...status(state), ...(mask !== null && sizeOf(head, mask)), ...ledger, ...since, uncut } }
     },
     cardinality: count,
-    // A name of its own, so that older nodes fail the request instead of ignoring the tenant's scope
+    // The same handler under a new name, so that older nodes fail the request instead of ignoring the tenant's scope
     scopedCardinality: count,
     queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),
     activeSeries: ({ shard }) => ({ body: shards.get(shard)?.limiter.usage.countOnce() ?? 0 }),
     limitUsage: (limits) => ({ body: limitUsage(head, shards, limits) }),
     shrinkHead: ({ shard, bytesMax, isAlone }) => ({ body: cuts.shrink(shards.get(shard)!, bytesMax, isAlone) }),
-    // The shards that have skipped records, each with the time before which it may lack samples
+    // For each shard that has skipped records: its id, the time before which it may lack samples, and whether its gaps
+    // all come after samples that it has
     lacking(_, context) {
       const skipped = shards
         .values()
@@ -604,7 +605,7 @@ type RewriteOperation =
   | 'dropExpiredBlock'
   | 'countArrivals'
 
-/** The handlers by which the main thread has one block at a time made dense, or rid of its expired samples. */
+/** The handlers for rewriting blocks, one at a time: to convert them to the dense format, or drop expired samples. */
 function rewriteRequests({ blocks, compaction: { rewrites } }: WorkerState): Handlers<RewriteOperation> {
   const done = { body: null }
   return {

@@ -95,7 +95,7 @@ export class WorkerShards {
     this.#machines.get(id)!.send({ type: 'logGrew' })
   }
 
-  /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
+  /** Writes a snapshot of a shard, unless the last one is still current; false if this fails. */
   save(shard: Shard): boolean {
     return this.#afterSnapshot(shard, this.#deps.snapshots.save(shard))
   }
@@ -180,8 +180,9 @@ export class WorkerShards {
   }
 
   /**
-   * Detects the loss of records that no snapshot has, but that the manifest or the decisions refer to. In a hive, such
-   * records may still arrive, and a new log never reuses offsets.
+   * Detects that the log has lost its newest records: no snapshot has them, but the manifest or remote write's
+   * `decisions` refer to them. A hive needs no check, because there such records may still arrive, and a new log never
+   * reuses offsets.
    */
   #checkEndOfLog(shard: Shard): void {
     const { setup, deletions, log } = this.#deps
@@ -197,10 +198,10 @@ export class WorkerShards {
     this.#regress(shard, applied)
   }
 
-  /** Prepares a shard for new records with the offsets after `last`, whose earlier records the log has lost. */
+  /** The log has lost its records after the offset `last`. Prepares a shard for new records that reuse the offsets. */
   #regress(shard: Shard, last: number): void {
     const { deletions, snapshots } = this.#deps
-    // A snapshot from before a lost deletion has brought its samples back
+    // Repeat the deletions whose records are lost, because loading an earlier snapshot has brought their samples back
     for (const { matchers, startMs, endMs, arrivedBeforeMs = endMs } of deletions.after(shard.id, shard.applied)) {
       shard.deleteSamples({ matchers, startMs, endMs: Math.min(endMs, arrivedBeforeMs) })
       shard.deletions++
@@ -225,7 +226,7 @@ export class WorkerShards {
     manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })
   }
 
-  /** Like `recordSkipAsLoss`, in a hive. The gap of a replica that stands still grows with each call. */
+  /** Like `#recordSkipAsLoss`, in a hive. While the replica applies no records, each call extends the same gap. */
   #recordGap({ id, applied, minValidMs, maxTime }: Shard): void {
     const { clock, manifests } = this.#deps
     const loss = {
@@ -365,7 +366,7 @@ export class WorkerShards {
       cuts.catchUp(shard)
     }
     cuts.limitLateSamples(shard)
-    // Not while a replay has yet to reach deletions that the blocks already have
+    // Unused series stay while a replay has yet to reach deletions that were already applied to the blocks
     if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
       cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
   }

@@ -1,7 +1,7 @@
 // The scrape loop of a target: it waits for a slot (a scheduled scrape time), scrapes, and repeats. It is not part of
 // the target's state machine, because transitions, timers and child actors for each scrape would be too expensive with
 // a hundred thousand targets. The machine (machine.ts) owns the loop, and is notified when the loop has stopped after
-// `leave`.
+// `leave`. The loop has then "rested".
 import type { Timer } from '../../src/core/ports/clock.ts'
 import type { SlotTimers } from './slot-timers.ts'
 

@@ -10,6 +10,7 @@ import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 /** The possible spacings of slots, in milliseconds. Each divides a second. */
 const steps = [500, 250, 200, 100, 50, 20, 10, 5, 2, 1] as const
+/** How many targets should share a slot. */
 const sharing = 10
 /** An interval has at least this number of slots, so that targets with short intervals are distributed too. */
 const slotsPerInterval = 10

@@ -23,7 +23,7 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
   let scheduled = false
 
   const send = (subject: string, message: BusMessage, target: ReplyTarget): void => {
-    subjects.audience(subject) // a bad subject is its sender's bug
+    subjects.audience(subject) // asserts that the subject is valid, while the sender is still on the stack
     queue.push({ subject, message, target })
     if (scheduled) return
     scheduled = true
@@ -41,7 +41,7 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
       queue = queue.slice(head)
       head = 0
     }
-    clock.after(0, drain) // sockets and timers first
+    clock.after(0, drain) // lets sockets and timers run before the next slice
   }
   const deliver = ({ subject, message, target }: Delivery): void => {
     if (target !== noReply && !target.wanted) return // the request was cancelled while the message waited

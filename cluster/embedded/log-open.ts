@@ -156,6 +156,7 @@ export function shardIndex(shards: Map<number, ShardIndex>, shard: number): Shar
   return index
 }
 
+/** A record with a valid header, or a hole: invalid bytes from the position `hole` up to `end`. */
 type Found = { head: RecordHead; bodyGood: boolean } | { hole: number; end: number }
 
 async function indexSegment(
@@ -177,7 +178,8 @@ async function indexSegment(
     opened.batch = Math.max(opened.batch, head.batch)
     if (head.kind === kindTable) return
     const index = shardIndex(shards, head.shard)
-    if (oldest && table === null && segment.number > 1 && index.last === 0) index.base = head.offset // how much went before is unknown
+    // Without a table, it is unknown which offsets were removed with earlier segments, so the log begins at this record
+    if (oldest && table === null && segment.number > 1 && index.last === 0) index.base = head.offset
     if (head.offset <= index.last)
       opened.damage.push(`${segment.file.path}: offset ${head.offset} of shard ${head.shard} comes twice`)
     else index.add(segment, head.offset, head.position, head.bodyBytes)
@@ -245,7 +247,7 @@ function tornFrom(found: readonly Found[]): number {
     }
     const inLastBatch =
       lastBatch === -1 || ('hole' in item ? item.hole >= lastBatchStart : item.head.batch === lastBatch)
-    if (!inLastBatch) break // damage, and so is every bad place before it
+    if (!inLastBatch) break // these invalid bytes are damage, and so are all earlier ones
     torn = i
   }
   return torn

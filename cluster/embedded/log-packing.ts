@@ -1,7 +1,7 @@
 // Compresses records for the write-ahead log with Snappy or Zstandard, as Prometheus' flags configure. Even if
 // compression is off, records with many names of new series are compressed, because these shrink to a quarter at little
 // cost.
-// tidy: node: Zstandard is a computation of Node's
+// tidy: node: only Zstandard is used, which does no I/O
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { announcementBytesOf } from '../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../src/core/base/errors.ts'

@@ -58,7 +58,9 @@ class Window {
   readonly #view: DataView
   #start = 0
   #filled = 0
+  /** The size of a read, which grows while reads are close together. */
   #readBytes = windowBytesMin
+  /** The total of all reads so far. */
   readBytes = 0
 
   constructor(file: DiskFile, end: number) {

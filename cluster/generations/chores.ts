@@ -16,7 +16,10 @@ export class Chores {
     return [...this.#failures.values()]
   }
 
-  /** Does nothing while the same task is still running. Never rejects. @param what completes "This node cannot …". */
+  /**
+   * Does nothing while the same task is still running. Never rejects.
+   * @param what identifies the task, and completes the message "This node cannot …".
+   */
   async run(what: string, task: () => Promise<void> | void): Promise<void> {
     if (this.#running.has(what)) return
     this.#running.add(what)

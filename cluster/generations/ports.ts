@@ -48,7 +48,7 @@ export interface PeerListener {
 export interface LocalNetwork {
   /** Whether an interface of this machine has this IP address. */
   hasAddress(host: string): boolean
-  /** Those ports of another node that accept no connection from here. */
+  /** The ports of another node that accept no connection from this machine. */
   closedPorts(peer: Address): Promise<number[]>
   /** Accepts connections on this node's ports while the task runs. Throws UNAVAILABLE if a port is taken. */
   whileListening(peer: Address, task: () => Promise<unknown>): Promise<void>

@@ -122,7 +122,7 @@ export class ServerChanges {
 
   /**
    * Replaces an announced generation that has lost one of its nodes; null if it has not. A generation needs all its
-   * servers to create its streams, so the hive would give up working servers for some that cannot work.
+   * servers to create its streams, so otherwise the hive would give up working servers for ones that cannot work.
    */
   #replacementFor(announced: Generation, table: ClusterTable): Generation | null {
     const { member, random } = this.#deps

@@ -32,7 +32,7 @@ export function managedStatus(status: ClusterStatus, deps: StatusDependencies): 
 
   return {
     ...status,
-    // Such a hive is meant to grow, so having fewer nodes than replicas deserves no warning
+    // A hive that runs NATS itself is meant to grow, so having fewer nodes than replicas deserves no warning
     copies: Math.min(status.copies, members.length),
     managedNats: { generation: generation.number, nodes: generation.servers.map(({ name }) => name) },
     settled: status.settled && progress === null,

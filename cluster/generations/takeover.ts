@@ -27,7 +27,7 @@ export type TakeoverDependencies = Readonly<{
   random: Random
 }>
 
-/** @throws PromhiveError BAD_REQUEST if that is not safe, with advice for the operator. */
+/** @throws PromhiveError BAD_REQUEST if it is not safe to give up the nodes, with advice for the operator. */
 export async function drainDead(dead: readonly NodeId[], deps: TakeoverDependencies): Promise<void> {
   const { member, roster, greetings } = deps
   const namesOf = (nodes: readonly NodeId[]): string =>

@@ -6,8 +6,9 @@ type Item = { about: string; bytes: Uint8Array; sent: number }
 const rounds = 3
 
 export class Broadcasts {
-  /** Messages by how often they were sent. */
+  /** `#tiers[n]` has the messages that were sent n times. */
   #tiers: Item[][] = Array.from({ length: rounds }, () => [])
+  /** By member name: the newest message about that member. Older ones are skipped. */
   readonly #latest = new Map<string, Item>()
 
   get size(): number {
@@ -54,7 +55,7 @@ export class Broadcasts {
     return packets
   }
 
-  /** Drops messages beyond `most`, first those that were sent most often. @returns the number of dropped messages */
+  /** Cuts the queue down to `most` messages, dropping the most often sent ones first. Returns the number dropped. */
   prune(most: number): number {
     let surplus = this.size - most
     const pruned = Math.max(0, surplus)

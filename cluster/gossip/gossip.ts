@@ -130,13 +130,14 @@ export class Gossip {
     this.#broadcasts.add(about, message)
     this.#scheduleSpread()
   }
-  /** Sends the first of several changes immediately, and the others in the next round. */
+  /** Schedules the next round of gossip: at once, unless the last round was less than a gossip interval ago. */
   #scheduleSpread(): void {
     if (this.#spreading !== null || this.#closed) return
     const { clock, options } = this.#deps
     this.#spreading = clock.after(Math.max(0, this.#spreadMs + options.gossipIntervalMs - clock.monotonicMs()), () => {
       this.#spreading = null
       this.#spreadMs = clock.monotonicMs()
+      // The label has a header of 2 bytes. The checksum and the header of a compound message take 7 more.
       const label = options.label === '' ? 0 : options.label.length + 2
       const packets = this.#broadcasts.take(packetsMax, packetBytes - label - 7, compoundOverhead)
       const receivers = [...this.members.others(this.#fanOut), ...this.members.lateDead()]

@@ -47,14 +47,19 @@ type Entry = {
   changedMs: number
   suspicion: Suspicion | null
 }
-/** `from`: the members that suspect another one. The more there are, the sooner the suspect counts as dead. */
+/**
+ * `from` has the members that suspect a member. The more there are, the sooner the suspect counts as dead: with
+ * `wanted` confirmations, the timeout reaches its minimum, `leastMs`.
+ */
 type Suspicion = { timer: Timer; startMs: number; from: Set<string>; wanted: number; leastMs: number }
 
 /** How long a dead member is remembered, and still receives the message that it is dead. */
 const deadMs = 30_000
 /** The list is bounded because anyone who can reach the port can announce members. */
 const membersMax = 10_000
+/** The shortest timeout of a suspicion in a small cluster, in probe intervals (memberlist's SuspicionMult). */
 const suspicionMult = 4
+/** Without confirmations, a suspicion lasts this many times its shortest timeout. */
 const suspicionMaxMult = 6
 
 export class Members {
@@ -175,7 +180,7 @@ export class Members {
     if (!wasHere) this.#events.joined(entry)
   }
 
-  /** Handles an alive message with this member's name, which may come from a namesake or date from before a restart. */
+  /** Handles an alive message with this member's name, from another member of that name or from before a restart. */
   #heardOfSelf({ incarnation, address }: AliveMessage): void {
     const self = this.#self
     if (this.#leaving || incarnation < self.incarnation) return
@@ -222,7 +227,8 @@ export class Members {
    */
   #confirm(entry: Entry, suspicion: Suspicion, from: string): boolean {
     const { wanted, leastMs, startMs } = suspicion
-    const count = suspicion.from.size // the confirmations including this one, because the first suspicion is not a confirmation
+    // Counts the confirmations including this one, because the set's first entry is the original suspicion
+    const count = suspicion.from.size
     if (count > wanted || suspicion.from.has(from)) return false
     suspicion.from.add(from)
     const part = Math.log(count + 1) / Math.log(wanted + 1)

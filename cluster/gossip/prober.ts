@@ -62,6 +62,7 @@ export class Prober {
     this.#timer?.cancel()
   }
 
+  /** Changes the health score. A negative number improves it. */
   worsen(by: number): void {
     this.health = Math.min(healthMax, Math.max(0, this.health + by))
   }
@@ -107,6 +108,7 @@ export class Prober {
     const leftMs = Math.max(0, startMs + wholeMs - clock.monotonicMs())
     const byStream = requestByStream(ping, address, leftMs)
     if ((await done) || (await byStream)) return this.worsen(-1)
+    // A helper that cannot reach the member sends a nack. Missing nacks suggest that this member's own network fails.
     this.worsen(helpers.length === 0 ? 1 : helpers.length - nacks)
     if (!this.#closed) members.suspect({ kind: 'suspect', node: name, incarnation, from: self.name })
   }

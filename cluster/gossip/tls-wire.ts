@@ -105,7 +105,7 @@ class PacketLine {
     this.#stream = connect()
     void this.#watch()
   }
-  /** Reads until the connection ends: the other side sends nothing on it. */
+  /** Reads only to notice the end of the connection, because the other side sends nothing on it. */
   async #watch(): Promise<void> {
     try {
       while ((await (await this.#stream).read()) !== null);

@@ -44,7 +44,7 @@ export async function openPlainWire(sockets: Sockets, at: NodeAddress, events: W
 
 /**
  * Reads one message of a stream.
- * @throws PromhiveError UNAVAILABLE if the stream ends before, DECODE, TOO_LARGE, QUERY_TIMEOUT
+ * @throws PromhiveError UNAVAILABLE if the stream ends before the message does; also DECODE, TOO_LARGE or QUERY_TIMEOUT
  */
 export function readMessage(stream: Stream, label: string, clock: Clock, timeoutMs: number): Promise<StreamMessage> {
   const read = async (): Promise<StreamMessage> => {
@@ -63,6 +63,7 @@ export function readMessage(stream: Stream, label: string, clock: Clock, timeout
       length += part.length
       if (length < wanted) continue
       const message = decodeStreamMessage(bytes.subarray(0, length), label)
+      // A number means that the message is incomplete, and says how many bytes to have before trying again
       if (typeof message !== 'number') return message
       wanted = message
     }
