@@ -1,5 +1,5 @@
-// Builds dist/ (see inputs.js). The code that a thread needs at its start is bundled into one file instead of hundreds.
-// Other code, such as the inspector, has separate files that are loaded on demand.
+// Builds dist/ (see src/cli/build-inputs.js). The code that a thread needs at its start is bundled into one file
+// instead of hundreds. Other code, such as the inspector, has separate files that are loaded on demand.
 //
 // Each bundle gets a `.places` file: a compact source map, which gives the source file and line for a position.
 import { decode } from '@jridgewell/sourcemap-codec'
@@ -100,12 +100,11 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     platform: 'node',
     resolve: {
       alias: {
-        // The Kafka client's compressions are WebAssembly, which this variant has inline instead of in a file of its
-        // own
+        // The Kafka client's compressions are WebAssembly. This variant inlines it instead of loading a separate file.
         '@platformatic/wasm-utils': fileURLToPath(import.meta.resolve('@platformatic/wasm-utils/bundled')),
-        // Its default variant is UMD, whose imports a bundler cannot follow
+        // The default build of this package is UMD, whose imports a bundler cannot follow
         'jsonc-parser': fileURLToPath(import.meta.resolve('jsonc-parser/lib/esm/main.js')),
-        // Its variant for Node reads process.env for each token, which slows the parser
+        // The Node build of this package reads process.env for each token, which slows the parser
         yaml: fileURLToPath(new URL('browser/index.js', import.meta.resolve('yaml/package.json'))),
       },
     },
@@ -166,8 +165,8 @@ function serverGroups(): {
 }
 
 /**
- * Replaces non-ASCII characters, because V8 reads ASCII faster and stores it in half the memory. Writes the table of
- * source places.
+ * Escapes the non-ASCII characters of a bundle, because V8 reads ASCII faster and stores it in half the memory. Also
+ * replaces the bundle's source map by a `.places` file.
  */
 function writeAsciiAndPlaces(path: string, map: OutputChunk['map']): void {
   if (map === null) {

@@ -25,8 +25,8 @@ export async function compile(target: string): Promise<void> {
   }
 
   /**
-   * Lets the storage worker store its compiled code, because the worker is ended from outside. The main thread does
-   * this at its end.
+   * Makes the storage worker store its compiled code now. The main thread stores its code on exit, but the worker is
+   * terminated from outside and cannot.
    */
   const storeWorkerCode = async (child: ChildProcess): Promise<void> => {
     writeFileSync(storeCodeTrigger, '')
@@ -55,7 +55,7 @@ export async function compile(target: string): Promise<void> {
       await ended
     }
 
-    /** Sends an alert, which notifies only this process. */
+    /** Runs an Alertmanager until it has delivered one alert to a webhook that this script serves. */
     const runAlertmanager = async (): Promise<void> => {
       let isNotified = false
       const receiver = createServer((_, response) => {

@@ -28,14 +28,14 @@ export function localEnvironment() {
 }
 
 /**
- * Whether the packages of the build are there. A global install gets them now; otherwise the reason has been printed.
- * @param {string} root of the checkout
+ * Returns whether the packages that the build needs are installed. A global install first tries to install them. If
+ * they are missing, prints how to get them.
  */
 export function providePackages(root) {
   const hasPackages = () => existsSync(join(root, 'node_modules/rolldown'))
   if (!hasPackages() && isGlobal) {
     const command = 'npm ci --include=dev --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error'
-    // By a shell, because npm is a batch file on Windows
+    // Runs in a shell, because npm is a batch file on Windows
     spawnSync(command, { cwd: root, env: localEnvironment(), shell: true, stdio: ['ignore', 'inherit', 'inherit'] })
   }
   if (hasPackages()) return true

@@ -24,8 +24,8 @@ export async function buildLibraries(root: string, target: string): Promise<void
     exports: 'named',
     entryFileNames: '[name].cjs',
     chunkFileNames: 'parts/[name].cjs',
-    // For `import * as`, Node finds the exported names in the text of a library. A bundled package in the same file
-    // would add its own names
+    // For `import * as`, Node finds a library's exported names by scanning its text. A package that is bundled into the
+    // same file would add its own names, so packages get separate files.
     codeSplitting: {
       groups: [
         { name: 'yaml', test: /node_modules\/yaml\// },
@@ -63,6 +63,7 @@ function declareTypes(root: string, target: string): void {
     execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', draft], {
       stdio: ['ignore', 'inherit', 'inherit'],
     })
+    // Copy only the declarations that the libraries import, directly or indirectly, and point their imports at .cjs
     const waiting = libraries.map((name) => join(draft, `out/src/library/${name}.d.ts`))
     const done = new Set<string>()
     for (let path = waiting.pop(); path !== undefined; path = waiting.pop()) {

@@ -20,6 +20,7 @@ export const manifestOf = (directory: string): Manifest =>
 
 export const licencesFile = 'THIRD-PARTY-LICENSES'
 
+/** The text of `licencesFile`. */
 export const bundledLicences = (root: string): string => bundledPackages(root).map(licenceOf).join('\n')
 
 /** The directories of the inlined dependencies, and of all that these depend on. */
@@ -38,6 +39,7 @@ function bundledPackages(root: string): string[] {
   return [...found].slice(1).sort()
 }
 
+/** The name, version and licence texts of the package in `directory`. */
 export function licenceOf(directory: string): string {
   const { name, version, license = 'see below' } = manifestOf(directory)
   const files = readdirSync(directory, { withFileTypes: true }).filter(

@@ -8,7 +8,7 @@ import { nodeFor } from './own-node.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 unlinkTemporaryClone(root)
-// npm runs this file twice in its clone of a git address
+// npm runs this file twice in its clone of a git address, and the second run need not build again
 if (isTemporaryClone(root) && existsSync(`${root}dist/inputs.json`)) process.exit(0)
 const node = providePackages(root) ? nodeFor(root) : null
 if (node === process.execPath) await (await import('./bundle.ts')).build(process.argv[2])

@@ -7,7 +7,7 @@ import { dirname, join, relative } from 'node:path'
 import { hasNodePackage, isNewEnough, oldestNode } from '../../src/cli/node-version.js'
 import { localEnvironment } from './global-install.js'
 
-/** The version that all tests use, and that packages include. */
+/** The version of Node that all tests use, and that packages include. */
 const version = '24.21.0'
 
 /**

@@ -7,13 +7,16 @@ import { basename, dirname, resolve } from 'node:path'
 import { bundleAsync, transform } from 'lightningcss'
 import type { Plugin } from 'rolldown'
 
-/** The oldest browsers that have everything that the pages use, such as `light-dark()` and nesting. */
+/**
+ * The oldest browsers that support all CSS that the pages use, such as `light-dark()` and nesting. Lightning CSS
+ * encodes a version as `major << 16 | minor << 8`.
+ */
 const targets = { chrome: 123 << 16, firefox: 125 << 16, safari: (17 << 16) | (5 << 8) }
 
 export const hashedName = (name: string, content: Uint8Array): string =>
   name.replace(/\.[^.]+$/, `-${createHash('sha256').update(content).digest('hex').slice(0, 8)}$&`)
 
-/** The sheet with all that it imports, and the font files that it names, by their names beside the sheet. */
+/** Bundles a style sheet with its imports. `fonts` has the files that it refers to, by their hashed output names. */
 export async function globalStyles(
   filename: string,
 ): Promise<Readonly<{ css: Uint8Array; fonts: ReadonlyMap<string, Uint8Array> }>> {

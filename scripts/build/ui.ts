@@ -17,7 +17,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   const built = await rolldown({
     input: join(sources, 'web/ui/main.tsx'),
     platform: 'browser',
-    // pages are loaded by their names
+    // The application imports its pages with `import.meta.glob`, which needs Vite's plugin
     plugins: [viteImportGlobPlugin(), componentStyles()],
     logLevel: 'warn',
     // Of the icon library's thousands of files, only those in use are read
@@ -40,7 +40,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   for (const [name, content] of [[styleName, css] as const, ...fonts]) writeFileSync(join(assets, name), content)
   // The browser would otherwise find the typeface only when it lays out the first text
   const font = [...fonts.keys()].find((name) => name.startsWith('geist-latin-wght'))!
-  // Compresses as strongly as possible, which would take too long while a user waits
+  // Compress at the highest level now, because that would take too long during a request
   for (const name of [styleName, ...output.map(({ fileName }) => fileName)])
     writeFileSync(join(assets, `${name}.gz`), gzipSync(readFileSync(join(assets, name)), { level: 9 }))
   const main = output.find((chunk) => chunk.type === 'chunk' && chunk.isEntry)!.fileName

@@ -1,5 +1,5 @@
-// Corrections to the mixins of kube-prometheus. Prometheus' own mixin has those for remote write since version 3.16,
-// and such newer texts are not changed.
+// Corrections to the mixins of kube-prometheus. Prometheus' own mixin includes the corrections for remote write since
+// version 3.16; rules and dashboards that already have them are left unchanged.
 import { recordOf, recordsOf, type Json } from '../../src/web/dashboards/json.ts'
 
 /**

@@ -1,6 +1,8 @@
-// Updates the rules and dashboards for Kubernetes in the Helm chart from a checkout of
-// prometheus-operator/kube-prometheus: node scripts/mixins/main.ts DIRECTORY They are from the mixins of Kubernetes,
-// node-exporter, kube-state-metrics, Prometheus and Alertmanager, which all have the Apache License 2.0.
+// Updates the Kubernetes rules and dashboards in the Helm chart from a checkout of prometheus-operator/kube-prometheus.
+// They come from the mixins of Kubernetes, node-exporter, kube-state-metrics, Prometheus and Alertmanager, which all
+// have the Apache License 2.0.
+//
+// Usage: node scripts/mixins/main.ts DIRECTORY
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -28,10 +30,13 @@ const ruleFiles = {
   prometheus: 'prometheus',
 } as const
 
-/** Dashboards for other systems, and for Grafana itself. */
+/** Dashboards that are left out, because they are for other operating systems or for Grafana itself. */
 const otherDashboards = /windows|aix|darwin|grafana-overview/
 
-/** Promhive's pods are one job, in which the label `component` tells servers and Alertmanagers apart. */
+/**
+ * Rewrites kube-prometheus' selectors for Promhive's pods. These are one job, in which the label `component` tells
+ * servers and Alertmanagers apart.
+ */
 const ownJob = (text: string): string =>
   text
     .replaceAll(/job=(\\?")prometheus-k8s\\?",namespace=\\?"monitoring\\?"/g, 'job=$1promhive$1,component=$1server$1')

@@ -11,7 +11,7 @@ export PROMHIVE_KEEP_CODE_WHEN=never
 exec /usr/lib/promhive/promhive "$@"
 `
 
-// In Debian's order, only a version with a tilde comes before its release
+// Debian sorts a pre-release before its release only if it is written with a tilde, as in 1.0.0~rc.1
 const control = ({ version, architecture }: DebianOptions, sizeKib: number): string => `Package: promhive
 Version: ${version.replace('-', '~')}
 Architecture: ${architecture}

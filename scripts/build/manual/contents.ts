@@ -14,7 +14,7 @@ export const pageNameOf = (path: string): string =>
     .replace(/(\/README)?\.md$/, '')
     .toLowerCase()
 
-/** Commands, and names such as kube-prometheus-stack, stay as they are typed. */
+/** Capitalizes the first letter, except in commands and in names such as kube-prometheus-stack. */
 const capitalized = (text: string): string =>
   /^(promhive |\S+-)/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)
 
@@ -22,7 +22,7 @@ const readmeEntry: ManualEntry = { name: 'readme', title: 'About Promhive', abou
 
 type Pages = ReadonlyMap<string, Readonly<{ path: string; page: Readonly<{ title: string }> }>>
 
-/** Pages of docs/ that the index does not list come last. */
+/** The navigation groups: one for each table of the index, and a last one for pages of docs/ that it does not list. */
 export function groupsOf(index: string, pages: Pages): ManualGroup[] {
   const groups = listedGroups(index)
   const listed = new Set(groups.flatMap(({ entries }) => entries.map(({ name }) => name)))

@@ -5,7 +5,7 @@ import { contentsPage, manualLink } from '../../../protocols/http/manual.ts'
 import { indexPath, pageNameOf } from './contents.ts'
 import { renderMarkdown, type LinkTargets, type Rendered } from './markdown.ts'
 
-/** The links in `markdown` are those of the served manual. */
+/** `markdown` is the page's source, with its links rewritten for the served manual. */
 export type CollectedPage = Rendered & Readonly<{ path: string; markdown: string }>
 
 export type Collected = Readonly<{
@@ -72,7 +72,7 @@ export function collectPages(root: string): Collected {
     return { ...rendered, path, markdown }
   }
 
-  // The index is no page itself, but it adds the pages outside docs/ that it lists
+  // The index is not served as a page, but collecting it adds the pages outside docs/ that it links to
   pagePaths.delete(indexPath)
   collect(indexPath)
 

@@ -1,4 +1,4 @@
-// Silences whose changes are logged, for --log.silences, in the words of Alertmanager. Each peer logs its own changes.
+// Wraps the silences so that changes are logged as Alertmanager logs them (--log.silences). Each peer logs its own.
 // Source: alertmanager silence/silence.go logSilence.
 import type { Logger } from '../../core/base/logger.ts'
 import { silenceState, type Silence, type Silences } from './shared-state.ts'
@@ -30,7 +30,7 @@ export function loggedSilences(silences: Silences, logger: Logger, nowMs: () => 
     async set(draft) {
       const wasOver = isOver(silences.get(draft.id))
       const id = await silences.set(draft)
-      // a silence that cannot be changed in place has ended, and a new one has begun
+      // A silence that cannot be changed in place is expired and replaced by one with a new id
       if (id !== draft.id && !wasOver) log('expire silence', silences.get(draft.id))
       log(id === draft.id ? 'update silence' : 'create silence', silences.get(id))
       return id

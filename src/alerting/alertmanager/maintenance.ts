@@ -1,4 +1,5 @@
-// Removes expired entries and rewrites the state's file, at regular intervals and at shutdown.
+// Maintenance of the silences or the notification log: removes expired entries and compacts the file, at regular
+// intervals and at shutdown.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Timer } from '../../core/ports/clock.ts'
 import type { StateFile } from './state-file.ts'

@@ -21,6 +21,7 @@ import type { GossipedState, StateOptions } from './state-options.ts'
 
 type Entry = Readonly<{ bytes: Uint8Array; sentAtNs: bigint; sentMonotonicMs: number; expiresMonotonicMs: number }>
 
+/** An entry that is dated further ahead than this comes from a wrong clock (see `#isFarAhead`). */
 const futureMsMax = 86_400_000
 
 export class NotificationStore implements NotificationLog, GossipedState {
@@ -35,8 +36,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
 
   /**
    * Reads the file. If the disk fails, the state is kept in memory until it works again.
-   * @param loadsExpired whether alerts are restored too. Their resolution needs the entries that expired while the
-   * process was down.
+   * @param loadsExpired whether to load expired entries too. This is needed if alerts survive restarts: to send their
+   * resolution requires the entries that expired while the process was down.
    */
   constructor(options: StateOptions, loadsExpired = false) {
     this.#options = options
@@ -161,7 +162,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
     // `slice` would not copy a Buffer, and the entry would keep the peer's whole message in memory
     const bytes = new Uint8Array(whole)
     const ageMs = this.#isFarAhead(sentAtNs) ? nowMs : Math.max(0, nowMs - nsToMs(sentAtNs))
-    // An amendment adds a nanosecond to the timestamp, and a notification at least a millisecond
+    // Equal milliseconds mean an amendment, which adds a nanosecond to the timestamp. A new notification adds at least
+    // a millisecond.
     const isAmended = before !== undefined && nsToMs(before.sentAtNs) === nsToMs(sentAtNs)
     const sentMonotonicMs = isAmended ? before.sentMonotonicMs : monotonicMs - ageMs
     this.#entries.set(key, { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: monotonicMs + leftMs })
@@ -180,7 +182,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
 
   /** Rewrites the file and closes it. */
   close(): Promise<void> {
-    // peers may still send entries for a moment
+    // Peers may still send entries for a moment; `merge` now ignores them
     this.#closed = true
     return this.#maintenance.close()
   }

@@ -40,7 +40,7 @@ export type Notification = Readonly<{
   /** The name in the configuration, not escaped. */
   receiver: string
   groupLabels: Labels
-  /** Labels of the route, their templates executed. */
+  /** The route's labels, with their templates executed. */
   routeLabels: Labels
   /** In the order of the notification; without resolved alerts if the integration's `sendResolved` is false. */
   alerts: readonly NotifiedAlert[]
@@ -78,16 +78,17 @@ export type FailureReason = (typeof failureReasons)[number]
 
 /** Label `reason` of promhive_alertmanager_notification_fallbacks_total. */
 export const fallbackReasons = ['refused', 'templateError'] as const
-/** Why people got plain text instead of the configured message. The message holds no secret. */
+/** Why a plain text was sent instead of the configured message. `message` contains no secret. */
 export type Fallback = Readonly<{ reason: (typeof fallbackReasons)[number]; message: string }>
 
 export type SendResult =
   /** `data` goes into the notification log; if absent, the previous data stays. */
   | Readonly<{ kind: 'sent'; data?: ReceiverData; fallback?: Fallback }>
   /**
-   * `retry`: another attempt before the group's next flush may succeed. `waitMs`: the receiver asks all groups to wait
-   * for this time. `unsure`: the notification may have arrived although the response was lost. The message holds no
-   * secret.
+   * `retry`: another attempt before the group's next flush may succeed.
+   * `waitMs`: the receiver has asked for a pause of this length, which applies to all groups.
+   * `unsure`: the response was lost, so the notification may have arrived.
+   * `message` contains no secret.
    */
   | Readonly<{
       kind: 'failed'

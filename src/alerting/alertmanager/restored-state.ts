@@ -1,4 +1,5 @@
-// Changes the files of an Alertmanager that come from an old backup, so that they mute nothing that has happened since.
+// Adjusts the files of an Alertmanager that are restored from a backup, so that their old state suppresses no
+// notification about what has happened since.
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
 import { decodeSilence, encodeSilence } from '../../../protocols/alertmanager/silence.ts'

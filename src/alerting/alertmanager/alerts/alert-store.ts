@@ -1,5 +1,5 @@
-// All alerts, each in its last version. Resolved alerts stay until the next sweep; groups keep those whose end they
-// have yet to send.
+// Holds the latest version of every alert in memory. Resolved alerts stay until the next sweep. After that, an alert
+// group keeps its own reference to any alert whose resolution it has yet to send.
 import { assert } from '../../../core/base/assert.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { labelsEqual, labelsKey, labelValue } from '../../../core/model/labels.ts'
@@ -7,18 +7,18 @@ import { limitForTenant } from '../../../core/base/memory/tenant-reserve.ts'
 import { AlertIdentity, isResolved, mergeAlert, type Alert } from './alert.ts'
 
 export type AlertLimits = Readonly<{
-  /** Firing alerts of one name and tenant; 0: any number. */
+  /** The maximum number of firing alerts with one name and tenant; 0 for no limit. */
   perNameMax: number
   /** Memory of all alerts, as `bytesOf` estimates it. Default: no limit. */
   bytesMax?: number
 }>
 
-/** Why an alert is not stored. */
+/** The limit that kept an alert from being stored: `perNameMax` or `bytesMax`. */
 export type AlertRefusal = 'name' | 'memory'
 
 /**
- * The last part of the memory is kept for names with fewer than this many alerts, so that one runaway rule cannot block
- * all others.
+ * A name that has `rareAlertsMax` alerts or more can add alerts only up to this share of the memory. The rest is kept
+ * for other names, so that one runaway rule cannot block all others.
  */
 const commonShare = 0.9
 const rareAlertsMax = 100
@@ -28,7 +28,7 @@ const sweepEveryMs = 10_000
 /** V8 takes two bytes for every character of a string if any of them is outside of Latin-1. */
 const textBytes = (text: string): number => (/[\u0100-\uffff]/.test(text) ? 2 : 1) * text.length
 
-/** The texts of an alert, and what the store, its groups and their timers keep for it. */
+/** Estimates the memory of an alert: its strings, and the overhead in the store, its groups and their timers. */
 function bytesOf({ identity, annotations, generatorUrl }: Alert): number {
   // The fixed part includes the strings of 16 labels
   const fixedBytes = 1_024 + 32 * Math.max(32, identity.labels.length)
@@ -64,7 +64,7 @@ export class AlertStore {
     return this.#alerts.size
   }
 
-  /** Counts the alerts again, by the values of this label; '' for no tenants. */
+  /** Sets the label that names an alert's tenant ('' for no tenants), and recounts the usage of each tenant. */
   setTenantLabel(label: string): void {
     const alerts = [...this.#alerts.values()]
     for (const alert of alerts) this.#forget(alert.identity.key, alert)
@@ -132,7 +132,7 @@ export class AlertStore {
     return this.#bytes + growth <= limitForTenant(this.#limits.bytesMax ?? Infinity, tenantBytes)
   }
 
-  /** If longer annotations do not fit, the alert keeps the ones that it has. */
+  /** Replaces a stored alert. If longer annotations or a longer link do not fit in memory, it keeps its old ones. */
   #update(before: Alert, merged: Alert): Alert {
     const { annotations, generatorUrl } = before
     const growth =
@@ -170,7 +170,7 @@ export class AlertStore {
     const { perNameMax } = this.#limits
     const same = this.#byName.get(name)
     if (perNameMax <= 0 || same === undefined || same.size < perNameMax) return true
-    // a resolved alert of the same name makes room
+    // Make room by dropping the resolved alerts of this name
     for (const other of same) {
       const alert = this.#alerts.get(other)!
       if (isResolved(alert, nowMs)) this.#forget(other, alert)

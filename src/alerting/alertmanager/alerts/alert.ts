@@ -11,21 +11,22 @@ export type Alert = Readonly<{
   identity: AlertIdentity
   annotations: Labels
   startsAt: Moment
-  /** Read it with `latestStartMs`. Absent in a sender's update without a start. */
+  /** Do not read this field directly: call `latestStartMs()`. Absent if the sender's update had no start. */
   latestStartMs?: number
-  /** Resolved from then on. */
+  /** The alert is resolved from this time on. */
   endsAt: Moment
   /** The sender gave no end, so the alert ends `resolve_timeout` after its last update. */
   endsByTimeout: boolean
   updatedAtMs: number
   generatorUrl: string
   /**
-   * Read it with `confirmedUntilMs`. Absent in alerts of release 0.4.0, and where nothing can have extended `endsAt`.
+   * Do not read this field directly: call `confirmedUntilMs()`. Absent in alerts of release 0.4.0, and where nothing
+   * can have extended `endsAt`.
    */
   confirmedUntilMs?: number
-  /** Only in an embedded Alertmanager: see versions.ts. */
+  /** Orders the updates of the alert (versions.ts). Only in an embedded Alertmanager. */
   version?: number
-  /** Only in an embedded Alertmanager: it has ended because its sender stopped repeating it. */
+  /** The alert has ended because its sender stopped repeating it. Only in an embedded Alertmanager. */
   hasExpired?: boolean
   /** Only for alerts of the server's own rules. */
   origin?: AlertOrigin | undefined
@@ -58,7 +59,8 @@ export class AlertIdentity {
 }
 
 /**
- * `name\xffvalue\xff…`, to be used before the next call. Most labels are ASCII, which needs no encoder.
+ * Encodes labels as `name\xffvalue\xff…`. The result is a view of a shared buffer, which the next call overwrites. Most
+ * labels are ASCII, which needs no encoder.
  * @see prometheus/common model.LabelSet.Fingerprint, alertmanager notify.hashAlert
  */
 function hashedBytes(labels: Labels): Uint8Array {
@@ -88,7 +90,9 @@ export function isResolved({ endsAt }: Alert, atMs: number): boolean {
 }
 
 /**
- * When the alert would expire if only confirmations extended it: posts, or evaluations of its rule whose result had it.
+ * The time until which the alert is known to fire. Only a confirmation advances it: a post of the alert, or an
+ * evaluation of its rule that returned it. `endsAt` can be later, because it is also extended while the state of the
+ * alert is unknown.
  */
 export function confirmedUntilMs({ confirmedUntilMs: recordedMs, endsAt, updatedAtMs, origin }: Alert): number {
   if (recordedMs !== undefined) return Math.min(recordedMs, endsAt.ms)
@@ -96,8 +100,9 @@ export function confirmedUntilMs({ confirmedUntilMs: recordedMs, endsAt, updated
 }
 
 /**
- * Whether nobody knows if the alert still fires. A held alert is not resolved, but it is not repeated either, so that a
- * heartbeat stops when its rule is no longer evaluated.
+ * Whether the alert is held: it has not ended, but its last confirmation has run out, so its state is unknown. A held
+ * alert is not resolved. Its notification is not repeated either, so that a heartbeat alert stops when its rule is no
+ * longer evaluated.
  */
 export function isHeld(alert: Alert, atMs: number): boolean {
   return !isResolved(alert, atMs) && confirmedUntilMs(alert) <= atMs
@@ -113,7 +118,7 @@ export function latestStartMs(alert: Alert): number {
 
 function latestStartAfter(before: Alert, next: Alert, nowMs: number): number {
   if (isResolved(before, nowMs)) return latestStartMs(next)
-  // An update without a start continues the incident, unless its sender could not be heard for a while
+  // An update without a start continues the incident, unless the alert was held because its sender was unreachable
   const isContinued = next.latestStartMs === undefined && !isHeld(before, nowMs)
   return isContinued ? latestStartMs(before) : Math.max(latestStartMs(before), latestStartMs(next))
 }

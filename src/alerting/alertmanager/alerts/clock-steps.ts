@@ -9,8 +9,8 @@ import { hasEnded } from './versions.ts'
 /** Smaller differences are drift or skew, which the lifetime of an alert absorbs. */
 export const stepMsMin = 1_000
 /**
- * How long a posted alert is kept at most for a sender that may be unable to repeat it. A much later end is meant as
- * its real end.
+ * The longest time for which a posted alert is extended while its sender may be unable to repeat it. If an alert's end
+ * is much further away, the sender means it as the real end, and not as a timeout.
  */
 export const postedGraceMsMax = 3_600_000
 
@@ -38,8 +38,8 @@ export class ClockSteps {
 }
 
 /**
- * The alert in the same state, after the clock has stepped by `stepMs` to `nowMs`. Its version and origin do not
- * change.
+ * Moves the times of an alert after the clock has stepped by `stepMs` to `nowMs`, so that it stays firing or resolved.
+ * Its version and origin do not change.
  */
 export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Alert {
   const wasResolved = hasEnded(alert) || isResolved(alert, nowMs - stepMs)
@@ -59,8 +59,9 @@ export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Ale
 }
 
 /**
- * The sender's clock may or may not have stepped too, so the later of both ends applies, within the grace period. After
- * a step back, Prometheus repeats no alert until its clock has caught up.
+ * The new value of an end that the sender has set. The sender's clock may or may not have stepped too, so the later of
+ * the original and the moved end applies, within the grace period. After a step back, Prometheus repeats no alert until
+ * its clock has caught up.
  */
 function sendersEndMs(endsAtMs: number, stepMs: number, nowMs: number): number {
   const movedMs = endsAtMs + stepMs

@@ -1,10 +1,10 @@
 // Keeps the alerts of an embedded Alertmanager in a file, and shares them with the other nodes of a hive. A separate
 // Alertmanager needs neither, because its senders outlive its restarts and post to all peers.
 //
-// An alert expires when its sender stops repeating it. That says nothing about the alert if the sender could not be
-// heard, because this process was down, suspended or partitioned. Then the alert is renewed instead. A renewal is
-// local: it has no new version. It is no confirmation either, so the alert is held (alert.ts) from the time at which it
-// would have expired.
+// An alert expires when its sender stops repeating it. But if this process was down, suspended or partitioned, the
+// sender could not reach it, and the alert may still fire. Such an alert is renewed: its lifetime starts again. A
+// renewal is local and creates no new version. It does not count as a confirmation, so the alert is held (`isHeld` in
+// alert.ts) from the time at which it would have expired.
 import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { momentOf } from '../../../core/model/moment.ts'
@@ -21,7 +21,7 @@ export type AlertHolder = Readonly<{
   store: Pick<AlertStore, 'all' | 'get' | 'identityOf'>
   /** The wall time to which the times of the stored alerts refer. */
   nowMs(): number
-  /** Also has resolved alerts that have left the store, but are yet to be notified. */
+  /** The stored alerts, and resolved alerts that have left the store but are yet to be notified. */
   retained(): Iterable<Alert>
   /** Stores and routes alerts as they are. Returns those that fit the limits. */
   replace(alerts: readonly Alert[]): readonly Alert[]
@@ -34,13 +34,13 @@ export type DurableAlertsOptions = Pick<StateOptions, 'clock' | 'logger'> &
     file: NonNullable<StateOptions['file']>
     /** Alerts that were resolved until this time may be swept. */
     sweepUntilMs: () => number
-    /** Gets the versions that this node has made. */
+    /** Called with the new versions of alerts that this node has created. */
     onSave?: ((alerts: readonly Alert[]) => void) | undefined
   }>
 
 /** Resolved alerts are kept at least this long, so that they replace older versions on all nodes. */
 export const resolvedKeptMs = 15 * 60_000
-/** Senders repeat an alert before half of its lifetime is over, so one with this share left needs no renewal. */
+/** Senders repeat an alert before half of its lifetime is over, so an alert with this share left needs no renewal. */
 const sufficientShare = 0.6
 
 export class DurableAlerts implements GossipedState {
@@ -84,7 +84,10 @@ export class DurableAlerts implements GossipedState {
     await this.#file.append(bytes)
   }
 
-  /** A rule whose labels keep changing leaves very many resolved alerts, so routine exchanges omit the old ones. */
+  /**
+   * Encodes the alerts whose version is `sinceMs` or later. Routine exchanges omit older ones, because a rule whose
+   * labels keep changing leaves very many resolved alerts.
+   */
   encode(sinceMs = -Infinity): Uint8Array {
     return encodeAlerts([...this.#holder.store.all()].filter((alert) => versionOf(alert) >= sinceMs))
   }
@@ -107,8 +110,8 @@ export class DurableAlerts implements GossipedState {
   }
 
   /**
-   * Stores the newer ones of alerts from another process. They keep their state, whatever their age and the clock of
-   * that process.
+   * Stores alerts from a peer or an earlier run, if they are newer than the known versions. Each stays firing or
+   * resolved, whatever its age and the clock of the process that it came from. Returns those that were stored.
    */
   #adopt(alerts: readonly Alert[]): readonly Alert[] {
     const nowMs = this.#holder.nowMs()
@@ -124,7 +127,10 @@ export class DurableAlerts implements GossipedState {
     return this.#holder.replace(adopted)
   }
 
-  /** For a node that was drained, because the others may have forgotten that its alerts were resolved. */
+  /**
+   * Forgets all alerts, also on disk. A drained node does this, because its alerts may since have been resolved, and
+   * the other nodes may no longer remember that.
+   */
   discard(): void {
     this.#isFileValid = false
     this.#loaded.clear()
@@ -132,7 +138,7 @@ export class DurableAlerts implements GossipedState {
     void this.compact()
   }
 
-  /** Gives senders the time to repeat their alerts. */
+  /** Renews the alerts that have not ended, to give their senders time to repeat them. */
   renew(): void {
     const nowMs = this.#holder.nowMs()
     this.#holder.replace(

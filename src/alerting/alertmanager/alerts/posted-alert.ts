@@ -45,7 +45,7 @@ function given(moment: Moment | null): Moment | null {
   return moment === null || isZeroMoment(moment) ? null : moment
 }
 
-/** What is wrong with an alert, or null. */
+/** Returns why an alert is invalid, or null if it is valid. */
 export function checkAlert(
   { identity: { labels }, annotations, startsAt, endsAt }: Alert,
   mode: MatcherMode,

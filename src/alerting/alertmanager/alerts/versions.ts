@@ -25,7 +25,7 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
   const observedMs = observedAtMs(update)
   if (before === undefined) return { ...update, version: observedMs }
   const isChange = hasEnded(before) !== hasEnded(update)
-  // A time in the future is from a wrong clock, and must not hold back updates
+  // An observation from the future comes from a wrong clock, and must not block updates
   const isOlder = observedMs <= observedAtMs(before) && observedAtMs(before) <= update.updatedAtMs
   if (update.origin !== undefined && before.origin !== undefined && isChange && isOlder) return null
   // Senders repeat resolutions, and post each update to all nodes
@@ -35,15 +35,15 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
   const isConfirmed = !hasEnded(update) && confirmedMs > confirmedUntilMs(before)
   const isKnown = isRepeated && !isConfirmed && (update.origin === undefined || before.origin !== undefined)
   const version = isKnown ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
-  // A node that keeps an alert from expiring before it has evaluated the rule does not know when the alert was last
-  // seen
+  // Keep the origin with the newer observation. A node that extends an alert before it has evaluated the rule does not
+  // know when the alert was last seen.
   const origin = isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin)
   return { ...update, version, origin, confirmedUntilMs: confirmedMs }
 }
 
 /**
- * A rule that does not know the state of an alert repeats it with the same `seenAtMs`. That confirms nothing, whatever
- * the clock says.
+ * The alert's `confirmedUntilMs` after an update. A rule that does not know the state of an alert repeats it with the
+ * same `seenAtMs`, and such an update does not count as a confirmation.
  */
 function confirmedAfter(before: Alert, update: Alert): number {
   if (hasEnded(before) || hasEnded(update)) return confirmedUntilMs(update)
@@ -52,13 +52,17 @@ function confirmedAfter(before: Alert, update: Alert): number {
 }
 
 /**
- * Whether the alert was resolved until this time, and can be forgotten. A version from before the clock was set back
- * must be remembered: the next incident would get a lower one, and lose against the resolution on another node.
+ * Whether the alert was resolved by `untilMs`, and can be forgotten. A version above `untilMs` comes from before the
+ * clock was set back, and must be remembered. Otherwise the alert's next incident would get a lower version, and lose
+ * against the old resolution on another node.
  */
 export const maySweep = (alert: Alert, untilMs: number): boolean =>
   isResolved(alert, untilMs) && (alert.version ?? -Infinity) <= untilMs
 
-/** An alert keeps its version when it expires, so that any update from its sender replaces the expiry. */
+/**
+ * Compares versions; if they are equal, an ended alert is newer than a firing one. An alert keeps its version when it
+ * expires, so that any update from its sender replaces the expiry.
+ */
 export function isNewer(alert: Alert, known: Alert): boolean {
   return (versionOf(alert) - versionOf(known) || Number(hasEnded(alert)) - Number(hasEnded(known))) > 0
 }

@@ -13,10 +13,10 @@ import type { AlertGroup } from '../routing/alert-group.ts'
 import type { Silence } from '../shared-state.ts'
 
 type Json = Readonly<Record<string, unknown>>
-/** One key, which names the kind of event. */
+/** An object with a single key, which names the kind of event. */
 export type EventData = Json
 
-/** Whole milliseconds, microseconds or nanoseconds. */
+/** Prints a time in UTC as protobuf's JSON does: with 0, 3, 6 or 9 fractional digits. */
 export function timestamp(moment: Moment): string {
   const digits = (text: string): string => text.padEnd(Math.ceil(text.length / 3) * 3, '0')
   return printMoment({ ...moment, offsetMinutes: 0 }).replace(
@@ -25,7 +25,7 @@ export function timestamp(moment: Moment): string {
   )
 }
 
-/** Undefined where there are none. */
+/** Returns undefined for empty labels, so that the field is left out. */
 const labelMap = (labels: Labels): Json | undefined => (labels.length === 0 ? undefined : labelsToObject(labels))
 const unsigned = (hexadecimal: string): string => BigInt(`0x${hexadecimal}`).toString()
 

@@ -6,7 +6,7 @@ import { messageOf } from '../../../core/base/errors.ts'
 import type { EventOutput } from './output.ts'
 
 const openMsMax = 1_000
-/** Most events that wait while the file is being reopened. */
+/** The maximum number of events that are buffered while the file is being reopened. */
 const heldMax = 8_192
 
 export class FileOutput implements EventOutput {

@@ -1,5 +1,5 @@
-// Events to a topic of Kafka, a batch at a time, so that they stay in order. Source: alertmanager
-// eventrecorder/kafka.go, kafka/client.go.
+// Sends events to a Kafka topic, one batch at a time, so that they stay in order.
+// Source: alertmanager eventrecorder/kafka.go, kafka/client.go.
 //
 //   write ─▶ queue ─▶ batch ─▶ producer ─▶ delivered, or refused for good
 //                       ▲          │ any other failure
@@ -44,6 +44,7 @@ export class KafkaOutput implements EventOutput {
   readonly #producer: KafkaProducer
   #work: Promise<void> | null = null
   #isClosing = false
+  /** `close` has waited for `closingMsMax`, so failed batches are no longer retried. */
   #isOver = false
 
   constructor(options: KafkaOutputOptions, dependencies: KafkaDependencies, listeners: Listeners) {

@@ -8,7 +8,7 @@ export type WebhookOutputOptions = Readonly<{
   http: HttpClientOptions
   /** Timeout of one attempt. */
   timeoutMs: number
-  /** Requests at a time. */
+  /** The maximum number of concurrent requests. */
   workers: number
   attemptsMax: number
   /** Wait before the second attempt; doubled before each further one. */
@@ -20,7 +20,7 @@ export type KafkaOutputOptions = KafkaProducerOptions &
   Readonly<{
     name: string
     format: 'json' | 'protobuf'
-    /** Most events that wait. */
+    /** The number of events that may be queued. */
     bufferSize: number
   }>
 /** Each `name` is from the configuration; '' if it has none. */
@@ -28,6 +28,7 @@ export type EventOutputOptions = Readonly<{
   files: readonly Readonly<{ name: string; path: string }>[]
   webhooks: readonly WebhookOutputOptions[]
   kafkas: readonly KafkaOutputOptions[]
+  /** The names of the outputs that write to standard output. */
   stdouts: readonly string[]
 }>
 

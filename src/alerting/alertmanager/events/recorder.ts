@@ -1,6 +1,6 @@
 // The event recorder writes each event of alerts and silences as JSON to files, standard output, web servers and Kafka.
-// Alerting never waits for an output: one that cannot keep up loses events, which are counted. Source: alertmanager
-// eventrecorder/recorder.go.
+// Alerting never waits for an output: one that cannot keep up loses events, which are counted.
+// Source: alertmanager eventrecorder/recorder.go.
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'

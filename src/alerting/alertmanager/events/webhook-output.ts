@@ -1,4 +1,4 @@
-// Events to a web server: a request for each, or for a list of them. Source: alertmanager eventrecorder/webhook.go.
+// Posts events to a web server, singly or in batches. Source: alertmanager eventrecorder/webhook.go.
 //
 //   write ─▶ queue ─▶ some requests at a time ─▶ 2xx
 //                              ▲          │ else, a few times
@@ -13,7 +13,7 @@ import { withoutCredentials } from '../../../core/model/net/url.ts'
 import type { EventOutput, WebhookOutputOptions } from './output.ts'
 import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
-/** Most events that wait, unless one batch takes more. */
+/** The maximum number of queued events, unless a batch is configured to be larger. */
 const waitingMax = 1_024
 const retryMsMax = 30_000
 /** How long `close` waits for events that have not been delivered. */
@@ -34,7 +34,9 @@ export class WebhookOutput implements EventOutput {
   #isBatchDue = false
   #closed: (() => void) | null = null
 
-  /** @param earlier the outputs whose names this one must not have. */
+  /**
+   * @param earlier the outputs that were opened before this one. If its name is taken, it gets a suffix such as `#2`.
+   */
   constructor(
     options: WebhookOutputOptions,
     deps: Dependencies,

@@ -18,7 +18,7 @@ export function parseClassicMatchers(text: string): ParsedMatchers {
   return { matchers, problem: null }
 }
 
-/** Commas in quotes separate nothing. */
+/** Splits a list of matchers at the commas that are outside of quotes. */
 function splitAtCommas(text: string): string[] {
   const parts: string[] = []
   let part = ''

@@ -1,6 +1,7 @@
-// Matchers as an Alertmanager reads them: in configuration, filters and silences. There are two syntaxes.
-// If a text has a different meaning in each, the older syntax wins, so that no route changes silently. Source:
-// alertmanager matcher/compat.
+// Parses and prints Alertmanager's matchers, as used in configuration, filters and silences. There are two syntaxes,
+// classic and UTF-8. If a text has a different meaning in each, the classic one wins, so that no route changes
+// silently.
+// Source: alertmanager matcher/compat.
 import { messageOf } from '../../../core/base/errors.ts'
 import {
   compareText,
@@ -23,8 +24,8 @@ export type ReadMatchers =
   | Readonly<{
       matchers: readonly CompiledMatcher[]
       problem: null
-      /**
-       * For the log; null if there is none. */ warning: string | null
+      /** A message to log if the two syntaxes disagree about the text; otherwise null. */
+      warning: string | null
     }>
   | Readonly<{ matchers: null; problem: string; warning: null }>
 

@@ -6,10 +6,10 @@ import { unquote } from '../../template/literals.ts'
 import type { ParsedMatchers } from './classic-matchers.ts'
 
 type TokenKind = '{' | '}' | ',' | MatchKind | 'quoted' | 'bare' | 'end'
-/** Columns count characters: the first is 0, `to` is behind the last. */
+/** `from` and `to` count characters from 0, and `to` is exclusive. */
 type Token = Readonly<{ kind: TokenKind; text: string; from: number; to: number }>
 
-/** Go's unicode.IsSpace, and what the syntax uses itself. */
+/** White space (Go's unicode.IsSpace), and the punctuation of the syntax. */
 const reserved = /[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000{}!=~,\\"'`]/
 const space = /[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]/
 

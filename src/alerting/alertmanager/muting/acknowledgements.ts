@@ -55,8 +55,8 @@ export function acknowledgementDraft(
 }
 
 /**
- * Null for an ordinary silence. An acknowledgement becomes one if somebody changes its labels or removes the marker
- * from its comment.
+ * Reads a silence as an acknowledgement; null for an ordinary silence. An acknowledgement turns into an ordinary
+ * silence if somebody changes its labels or removes the marker from its comment.
  */
 export function acknowledgementOf(silence: Silence): Acknowledgement | null {
   const { id: silenceId, matcherSets, createdBy: name, startsAtMs, endsAtMs } = silence
@@ -78,8 +78,8 @@ export type AlertSilences = Readonly<{
   /** Ids of the alert's acknowledgements that are still active, although their incident has ended. */
   ended: readonly string[]
   /**
-   * When an acknowledged incident gave way to the current one; 0 if none did. Receivers whose last notification is
-   * older are paged.
+   * The time at which the alert fired again after an acknowledged incident; 0 if it has not. Receivers whose last
+   * notification is older than this are paged.
    */
   refiredAtMs: number
 }>
@@ -123,8 +123,8 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
 }
 
 /**
- * Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has
- * seen it first.
+ * Whether the alert is still in the acknowledged incident. An earlier start does not mean a new incident: the other
+ * server of an HA pair has only seen it first.
  */
 export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
   return acknowledgement.alert.key === alert.identity.key && latestStartMs(alert) <= acknowledgement.firingSinceMs

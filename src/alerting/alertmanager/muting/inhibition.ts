@@ -14,8 +14,8 @@ export type InhibitRuleOptions = Readonly<{
   /** Labels whose values must agree; missing ones are empty. */
   equal: readonly string[]
   /**
-   * A source with this label inhibits only alerts with the same value. A source without it inhibits those of all
-   * tenants.
+   * The label that names an alert's tenant. A source alert that has it inhibits only alerts with the same value. A
+   * source alert without it inhibits the alerts of all tenants.
    */
   tenantLabel?: string
 }>

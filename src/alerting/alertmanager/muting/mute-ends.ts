@@ -1,5 +1,5 @@
-// Finds the time when a muted route is no longer muted by its time intervals. Intervals begin and end at full minutes
-// of a time zone, so each minute is tried in turn, only once for all groups of a route.
+// Finds the time at which time intervals stop muting a route. Intervals begin and end at full minutes, so the search
+// tries one minute after the other. Its progress is cached by route, and shared by the route's groups.
 import type { Route } from '../routing/route.ts'
 
 const minuteMs = 60_000
@@ -7,15 +7,16 @@ const minuteMs = 60_000
 const aheadMsMax = 86_400_000
 
 /**
- * The route is muted until `untilMs`. `isEnd`: the muting ends then; otherwise later minutes have not been tried yet.
+ * The progress of the search: the route is muted at least until `untilMs`. `isEnd` says that the muting ends then; if
+ * it is false, later minutes have not been tried yet.
  */
 type Known = Readonly<{ untilMs: number; isEnd: boolean }>
 
 export type MuteEnds = (route: Route, nowMs: number, beforeMs: number) => number | null
 
 /**
- * For a route that is muted now: the end of the muting, at most a day from now, if that is before `beforeMs`; else
- * null.
+ * Creates the search function. For a route that is muted now, it returns the end of the muting, capped at a day from
+ * now. It returns null if that time is not before `beforeMs`.
  */
 export function muteEnds(isMuted: (route: Route, atMs: number) => boolean): MuteEnds {
   const ends = new WeakMap<Route, Known>()
@@ -23,7 +24,7 @@ export function muteEnds(isMuted: (route: Route, atMs: number) => boolean): Mute
     const horizonMs = nowMs + aheadMsMax
     const lastMs = Math.min(beforeMs, horizonMs)
     let known = ends.get(route)
-    // starts again if the clock was set back
+    // Restart the search if there is no cached result, if its time has passed, or if the clock was set back
     if (known === undefined || known.untilMs <= nowMs || known.untilMs > horizonMs)
       known = { untilMs: nowMs, isEnd: false }
     while (!known.isEnd) {

@@ -1,5 +1,5 @@
-// Finds the few rules whose matchers an alert can satisfy. This is quick because most rules require one exact value of
-// a label.
+// An index of inhibit rules by their matchers. Most rules require an exact value of some label, so an alert is tested
+// only against the rules that are indexed under its labels, and against those that require no exact value.
 import type { Labels } from '../../../core/model/labels.ts'
 import { addTo, pushTo } from '../../../core/base/multi-map.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'

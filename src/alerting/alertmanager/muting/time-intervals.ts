@@ -8,11 +8,11 @@ export type InclusiveRange = Readonly<{ begin: number; end: number }>
 
 /** A time is inside the interval if it matches one entry of every list that is not null. */
 export type TimeInterval = Readonly<{
-  /** Minutes of the day, without the end. */
+  /** Minutes of the day. `endMinute` is exclusive. */
   times: readonly Readonly<{ startMinute: number; endMinute: number }>[] | null
   /** 0 = Sunday. A range whose end is before its beginning goes on into the next week. */
   weekdays: readonly InclusiveRange[] | null
-  /** Below 0: from the end of the month, -1 being its last day. */
+  /** Negative numbers count from the end of the month: -1 is its last day. */
   daysOfMonth: readonly InclusiveRange[] | null
   months: readonly InclusiveRange[] | null
   years: readonly InclusiveRange[] | null
@@ -69,7 +69,7 @@ export class TimeIntervals {
   constructor(intervals: ReadonlyMap<string, readonly TimeInterval[]>) {
     this.#intervals = intervals
   }
-  /** The names of the intervals that contain a time. */
+  /** Returns those of the named intervals that contain `atMs`. */
   holding(names: readonly string[], atMs: number): readonly string[] {
     return names.filter((name) => this.#intervals.get(name)?.some((interval) => isInside(interval, atMs)) ?? false)
   }

@@ -2,7 +2,7 @@
 // unexpected place by them: BST is Bangladesh, and CST is Chicago. Go refuses these names.
 import { hasZoneFile, runtimeZoneName, zoneFileNames } from '../../../core/base/time-zone.ts'
 
-/** `zoneInUse` is the zone for which the runtime takes the name; null if it does not know the name either. */
+/** `zoneInUse` is the zone to which the runtime resolves the name; null if the runtime does not know it either. */
 export type UnknownZone = Readonly<{ zoneInUse: string | null; advice: string }>
 
 /** What people may mean by an abbreviation, the likeliest first. tzdata has none of these as a name. */
@@ -37,7 +37,10 @@ const runtimeOnlyName = new RegExp(
   'i',
 )
 
-/** Null if tzdata has this name. A missing file does not decide that, because a machine may have only some or none. */
+/**
+ * Checks the name of a time zone, and returns null if tzdata has it. The lack of a zone file does not prove a name
+ * wrong, because a machine may have only some of these files, or none.
+ */
 export function unknownZone(name: string): UnknownZone | null {
   if (name === '' || name === 'UTC' || hasZoneFile(name)) return null
 

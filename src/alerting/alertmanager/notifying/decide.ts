@@ -38,9 +38,9 @@ export type DecisionView = Readonly<{
   attempts: number
   sendResolved: boolean
   repeatIntervalMs: number
-  /** Whether this peer has waited for others that have all its alerts. */
+  /** Whether this peer has waited for other peers that have the same alerts, and so notifies only if they fail. */
   isBackup?: boolean
-  /** Whether the receiver was notified of an acknowledged alert that still fires, and will get its resolution. */
+  /** Whether the receiver's incident must stay open, because it includes an acknowledged alert that still fires. */
   staysOpen?: boolean
 }>
 
@@ -69,7 +69,7 @@ export function decide(view: DecisionView): Decision {
   // If another peer has just notified, this peer's snapshot may be older than what the receiver knows. Sending is then
   // justified only by alerts that the other peer lacks, and only as a first attempt for a group that still fires.
   const mayAddAlerts = attempts === 0 && view.isBackup !== true && reason !== 'all alerts resolved'
-  // After a partition, the next flush would be too late for an alert that has ended
+  // Alerts from a partition may be known only to this peer, and may have ended by the next flush, so send them now
   const mustAddAlerts = snapshot.hasUnsharedAlerts && (reason === 'first notification' || reason === 'new alerts added')
   if (byOther && !mayAddAlerts && !mustAddAlerts)
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')

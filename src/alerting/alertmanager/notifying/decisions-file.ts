@@ -19,7 +19,7 @@ type Written = Readonly<{
   ])[]
 }>
 
-/** Most alerts that all saved decisions name together. The newest groups that fit are saved. */
+/** The maximum number of references to alerts in the file. The newest groups that fit are saved. */
 const namedMax = 200_000
 
 export function encodeDecisions(decisions: Pick<Decisions, 'groups'>): Uint8Array {

@@ -20,7 +20,7 @@ export type DecisionKind =
 export type Decision = Readonly<{
   kind: DecisionKind
   atMs: number
-  /** `times`: how often in a row the same was decided; `lastAtMs`: the last time. */
+  /** If the same decision is made several times in a row, `times` counts them and `lastAtMs` is the last one's time. */
   lastAtMs: number
   times: number
   /** `team-a/webhook[0]`; '' if the decision is about the group and all its receivers. */
@@ -32,11 +32,12 @@ export type Decision = Readonly<{
 
 const fallbackMark = ', as plain text'
 
-/** The reason of a decision `sent` whose full message has failed with this error. */
+/** The `why` of a `sent` decision whose notification fell back to plain text, because the full one had `error`. */
 export const afterFallback = (reason: string, error: string): string => `${reason}${fallbackMark} after: ${error}`
 
 /**
- * The reason of a decision without the error of a receiver or template, which may quote any alert of the notification.
+ * A decision's `why` with any error of a receiver or template removed. Such an error may quote any alert of the
+ * notification.
  */
 export function reasonWithoutError({ kind, why }: Decision): string {
   if (kind === 'failed') return ''
@@ -62,8 +63,8 @@ export class Decisions {
     receiver = '',
   ): void {
     const decisions = this.#touch(groupKey)
-    // A flush has a decision for each silence and inhibiting alert, so the previous one is found by its reason or first
-    // alert.
+    // Find the previous decision of this kind. One flush makes a separate decision for each silence and each inhibiting
+    // alert, so for those kinds the reason or the first alert must match too.
     const isPartial = kind === 'silenced' || kind === 'inhibited'
     const isPrevious = (one: Decision): boolean =>
       !isPartial || one.why === why || one.alerts[0]?.key === alerts[0]?.key
@@ -104,8 +105,8 @@ export class Decisions {
   }
 
   /**
-   * Whether alerts joined or a notification was sent since decision `at`. If not, a repeated decision is only counted
-   * there.
+   * Whether alerts have joined, or a notification was sent, after the decision at index `at`. If not, a repeat of that
+   * decision only increases its count.
    */
   #hasChangedSince(decisions: readonly Decision[], at: number, kind: DecisionKind): boolean {
     return decisions.slice(at + 1).some((one) => one.kind !== kind && (one.kind === 'sent' || one.kind === 'joined'))

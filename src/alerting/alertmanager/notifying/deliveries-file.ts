@@ -1,5 +1,5 @@
 // Saves the delivery log in a JSON file, so that a failing receiver stays known after a restart. An unreadable file is
-// ignored, because the next failed notification makes the record again.
+// ignored, because the next failed notification recreates the record.
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
@@ -11,7 +11,7 @@ import { emptyRecord, merged } from './delivery-record.ts'
 
 type Options = Readonly<{ disk: Disk; path: string; clock: Clock; logger: Logger }>
 
-/** How long a change may stay unwritten, and how long if a failure has begun or ended. */
+/** The longest delay before a change is written. The urgent delay applies if a failure has begun or ended. */
 const delayMs = 60_000
 const urgentDelayMs = 1_000
 

@@ -1,8 +1,8 @@
 // The last delivery of each integration of a receiver, and whether the integration is failing.
 //
-// The nodes of a hive share the records, because only one of them sends each notification. A message is the JSON text
-// [[‹key›, ‹record›], …], preceded by its length. Peers that do not share them show their successes in the notification
-// log (`sentByPeer`).
+// The nodes of a hive share these records, because only one node sends each notification. A message is the JSON text
+// [[‹key›, ‹record›], …], preceded by its length. For peers that do not share records, successes are read from the
+// notification log (`sentByPeer`).
 import { encodeDelimited, splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import type { MetricFamily } from '../../../core/base/metrics.ts'
@@ -31,17 +31,20 @@ export type IntegrationDeliveries = Readonly<{
   lastSuccess: Success | null
   /** Set if all attempts since the last success or change have failed. */
   failure: Failure | null
-  /** Whether it has given up a notification, or has failed for five minutes. */
+  /** Whether the integration has given up a notification, or has failed for five minutes. */
   isFailing: boolean
 }>
 
-/** Takes the result of one attempt. */
+/** One attempt to deliver, from `DeliveryLog.begin`. Call one of the methods with its result. */
 export type DeliveryAttempt = Readonly<{
   succeeded(options?: Readonly<{ isTest: boolean }>): void
   failed(error: string, options?: Readonly<{ hasGivenUp: boolean }>): void
 }>
 
-/** `digest` is that of this node's settings; absent if it has never had the integration. */
+/**
+ * What is saved for an integration. `digest` identifies its settings on this node, and is absent if this node has never
+ * had the integration.
+ */
 export type KeptDeliveries = Readonly<{
   record: DeliveryRecord
   digest?: number | null
@@ -52,7 +55,10 @@ export type KeptDeliveries = Readonly<{
 type Configured = Pick<IntegrationDeliveries, 'owner' | 'receiver' | 'integration'> &
   Readonly<{ key: string; digest: number | null }>
 
-/** Records of integrations that this node does not have are kept for a node whose reload comes later. */
+/**
+ * The maximum number of records for integrations that this node does not have. They are kept because this node may
+ * reload its configuration later than the others.
+ */
 const unusedMax = 10_000
 const errorLengthMax = 1_000
 
@@ -112,7 +118,7 @@ export class DeliveryLog implements GossipedState {
     for (const key of this.#kept.keys()) this.#ownFailures.end(key)
   }
 
-  /** Saved receivers are left out, because their names belong to tenants. */
+  /** Covers only the main configuration. The names of receivers that users have saved may belong to tenants. */
   metrics(): MetricFamily[] {
     const samples = this.list()
       .filter(({ owner }) => owner === null)
@@ -153,7 +159,7 @@ export class DeliveryLog implements GossipedState {
     const record = this.#recordOf(key)
     this.#kept.set(key, { record, digest })
     this.onChange(false)
-    // Another node may have had the new settings first, and have failed with them too
+    // Changed settings end a failure, unless it already happened with the new settings, on a node that had them first
     if (before !== undefined && record.failure?.digest !== digest) this.#endFailure(key)
   }
 
@@ -246,7 +252,7 @@ export class DeliveryLog implements GossipedState {
     })
   }
 
-  /** What must outlive the process. */
+  /** The state that deliveries-file.ts saves. */
   kept(): [string, KeptDeliveries][] {
     return Array.from(this.#kept, ([key, one]) => [key, { ...one, ownFailure: this.#ownFailures.get(key) }])
   }

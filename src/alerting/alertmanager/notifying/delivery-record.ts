@@ -1,7 +1,7 @@
 // What is known of the deliveries of one integration, and how two nodes' records of it are merged.
 //
 // A failure lasts from the first failed attempt until a success or a change of the integration's settings. Events are
-// compared by `order`, which follows the wall clock, but is always above that of the events which the node knows. So a
+// compared by `order`, a logical clock: the wall time, raised if necessary above all events that the node knows. So a
 // clock that is wrong or steps back cannot hide an event.
 //
 // A success ends every failure that began before it, even one with later attempts. A node that was cut off, and failed
@@ -13,7 +13,7 @@ export type Success = Readonly<{ atMs: number; isTest: boolean }>
 type SharedSuccess = Success & Readonly<{ isRecovery?: boolean }>
 
 export type Failure = Readonly<{
-  /** The first and the last failed attempt. */
+  /** `sinceMs` is the time of the first failed attempt, and `atMs` that of the last. */
   sinceMs: number
   atMs: number
   /** Has no secret, but may quote any alert of the notification. */
@@ -26,7 +26,7 @@ export type DeliveryRecord = Readonly<{
   success: (SharedSuccess & Readonly<{ order: number }>) | null
   /** `digest` identifies the settings with which the last attempt was made. */
   failure: (Failure & Readonly<{ firstOrder: number; order: number; digest: number | null }>) | null
-  /** The order of the last success or change. Failures that began until then are over. */
+  /** The `order` of the last success or change of settings. Failures that began until then are over. */
   clearedOrder: number | null
 }>
 

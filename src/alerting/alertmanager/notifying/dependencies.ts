@@ -28,7 +28,7 @@ export type NotificationResult = Readonly<{
 
 /** Records incidents. Its methods return at once, and never throw. */
 export interface NotificationRecorder {
-  /** @param alerts those in the notification, with their state at `snapshotMs`. */
+  /** @param alerts the alerts in the notification, with their state at `snapshotMs`. */
   notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): void
   /** Called once per flush, to record the inhibited, silenced and muted alerts of the snapshot. */
   suppressed(group: AlertGroup, snapshot: GroupSnapshot): void
@@ -61,11 +61,11 @@ export type PipelineDependencies = Readonly<{
   deliveries: DeliveryLog
   /** Only in an embedded Alertmanager. */
   incidents?: NotificationRecorder | undefined
-  /** Entries of the notification log also name muted alerts. */
+  /** Whether entries of the notification log also list muted alerts. */
   mutedInLog?: boolean
   /** Null if events are not recorded. */
   events: EventRecorder | null
-  /** Without a slash at the end. */
+  /** The URL of this Alertmanager for users, without a slash at the end. */
   externalUrl: string
 }>
 

@@ -1,9 +1,9 @@
-// Keeps a partition from costing the page for an event that is soon over, such as an OOM kill.
+// Ensures that a short alert, such as an OOM kill, still pages if it fires during a network partition.
 //
 // Alertmanager retries a notification with the alerts that were notifiable when its flush began. Our pipeline takes a
-// new snapshot after each wait instead, because other peers have the same alerts and notify meanwhile. They do not have
-// the alerts of a node that is cut off. So in a flush that meets a partition, the alerts that were due stay firing, and
-// only a silence can still mute them. Their resolution follows at the next flush.
+// new snapshot after each wait instead, because other peers have the same alerts and notify meanwhile. But other peers
+// do not have the alerts of a partitioned node. So if a flush overlaps a partition, the alerts that were due at its
+// start are treated as still firing, and only a silence can mute them. The next flush sends their resolution.
 import { momentOf } from '../../../core/model/moment.ts'
 import { isResolved, type Alert } from '../alerts/alert.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'

@@ -1,4 +1,4 @@
-// Ends notifying in two steps: first waits and retries end, then running requests are aborted.
+// Stops the notification pipeline in two steps: `leave` ends waits and retries, and `cut` aborts running requests.
 import { Cancel, type Cancellation } from '../../../core/base/cancel.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 

@@ -7,17 +7,17 @@ import type { Clock, Timer } from '../../../core/ports/clock.ts'
 import { assert } from '../../../core/base/assert.ts'
 import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
-/** Notifications sent at a time, so that a thousand groups that are due together do not open a thousand connections. */
+/** The usual limit of concurrent notifications, so that a thousand due groups do not open a thousand connections. */
 const inFlightMax = 64
 /**
- * After waiting this long for a slow receiver, a notification is sent in addition to the others.
- * Otherwise later peers would assume that this one has failed, and notify too.
+ * A notification that has waited this long for a slow receiver may exceed the usual limit, up to `inFlightMaxSlow`.
+ * Otherwise the next peers would assume that this peer has failed, and notify too.
  */
 const slowAfterMs = 250
 const inFlightMaxSlow = 1_024
-/** Longest pause that a receiver can ask for, because people wait for its notifications. */
+/** The longest pause that a receiver can ask for. It is limited because people wait for the notifications. */
 const closedMsMax = 300_000
-/** First pause if the receiver does not say how long; doubled until a notification gets through. */
+/** The first pause if the receiver gives no length. It doubles, up to `closedMsOwnMax`, until a send succeeds. */
 const closedMsFirst = 500
 const closedMsOwnMax = 30_000
 
@@ -88,7 +88,7 @@ export class Gate {
     })
   }
 
-  /** @param passed whether the receiver took it */
+  /** @param passed whether the receiver has accepted the notification */
   leave({ passed }: Readonly<{ passed: boolean }>): void {
     assert(this.#inFlight > 0, 'a notification left a gate that it had not entered')
     this.#inFlight--
@@ -136,7 +136,7 @@ export class Gate {
       this.#waiting.shift()
     }
     const nextMs = this.#isClosed ? this.#closedUntilMs : this.#waiting[0]!.sinceMs + slowAfterMs
-    // otherwise the next `leave` admits a notification
+    // If that time has passed, no timer is needed: the next `leave` admits a notification
     if (nextMs > nowMs) this.#timer = this.#clock.after(nextMs - nowMs, () => this.#admit())
   }
 }

@@ -106,7 +106,7 @@ export function snapshotOf(
       if (isAcknowledged) acknowledged.push(alert)
     }
 
-    // A node that is cut off has false alerts, which must not inhibit what was due before them
+    // A partitioned node may raise false alerts, which must not inhibit the alerts that were already due
     const isDue = due?.has(identity.key) === true
     const inhibition = isDue ? null : inhibitor.inhibitionOf(identity, nowMs)
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })

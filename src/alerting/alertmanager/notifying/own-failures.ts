@@ -1,5 +1,6 @@
-// The integrations whose last attempt on this node has failed. The shared records (delivery-log.ts) forget a failure
-// as soon as another node delivers, but `ok-to-stop` must know which nodes could not notify without that one.
+// Tracks the integrations whose last attempt on this node has failed. The shared records (delivery-log.ts) forget a
+// failure as soon as another node delivers. But `ok-to-stop`, which checks whether a node can be stopped safely, must
+// know whether the remaining nodes could notify without it.
 import type { DeliveryRecord } from './delivery-record.ts'
 
 /** The times of the first and the last failed attempt since this node last succeeded. */
@@ -21,12 +22,17 @@ export class OwnFailures {
     return this.#failures.get(key)
   }
 
-  /** A restart does not repair a receiver, and an upgrade asks `ok-to-stop` right after one. */
+  /**
+   * Failures survive a restart, because it does not repair a receiver, and a rolling upgrade runs `ok-to-stop` right
+   * after one.
+   */
   restore(key: string, failure: OwnFailure): void {
     this.#failures.set(key, failure)
   }
 
-  /** @param before the shared record. A failure in it that precedes this node's first one is that of a peer. */
+  /**
+   * @param before the shared record before this attempt. If it has a failure before this node's first, a peer failed.
+   */
   noteFailure(key: string, atMs: number, before: DeliveryRecord): void {
     this.#failures.set(key, { sinceMs: atMs, hasPeerFailed: before.failure !== null, ...this.#failures.get(key), atMs })
     this.#onChange()

@@ -90,8 +90,8 @@ export class Pipeline {
   }
 
   /**
-   * How long time intervals will still mute a group that was muted at its last flush; null: longer than `withinMs`,
-   * or the group is not muted.
+   * How long time intervals will still mute a group that was muted at its last flush. Null if the group is not muted,
+   * or stays muted for longer than `withinMs`.
    */
   untilUnmutedMs(group: AlertGroup, withinMs: number): number | null {
     if (group.mutedBy.length === 0) return null

@@ -1,6 +1,6 @@
-// Tells peers which notifications this one is still sending. The notification log shows a notification only once the
-// receiver has responded, so without this the next peer would send it again whenever a receiver takes longer than the
-// peer timeout.
+// Announces to the other peers which notifications this peer is still sending. The notification log shows a
+// notification only once the receiver has responded. Without announcements, the next peer would send a duplicate
+// whenever a receiver takes longer than the peer timeout.
 //
 //   a request is slow ─▶ announced every second ─▶ other peers wait until the announcements have stopped
 //
@@ -14,7 +14,7 @@ import type { Clock } from '../../../core/ports/clock.ts'
 import type { GossipedState } from '../state-options.ts'
 
 const announceEveryMs = 1_000
-/** Quicker requests cost no message. */
+/** A request is announced only after it has run this long, so that quick requests cause no messages. */
 const slowMs = 500
 const leaseMs = 4 * announceEveryMs
 /**
@@ -35,7 +35,7 @@ export class RunningSends implements GossipedState {
   readonly #clock: Clock
   readonly #peerName: () => string
   readonly #own = new Set<Send>()
-  /** When each lease ends on the monotonic clock, by hash and peer. The hash that was announced last is the last. */
+  /** When each lease ends on the monotonic clock, by hash and peer. Hashes are ordered by their latest announcement. */
   readonly #leases = new Map<string, Map<string, number>>()
   #isScheduled = false
 

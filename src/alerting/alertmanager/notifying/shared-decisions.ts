@@ -1,12 +1,12 @@
-// Shares the results of notifications between the nodes of a hive, so that each can explain a page, also after its
-// sender has gone. All other decisions are made by every node itself.
+// Shares the `sent` and `failed` decisions between the nodes of a hive, so that every node can explain a notification,
+// even if the node that sent it is gone. Each node makes all other kinds of decisions itself.
 import { encodeDelimited, splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
 import type { AlertStore } from '../alerts/alert-store.ts'
 import type { GossipedState } from '../state-options.ts'
 import { decodeDecisions, encodeDecisions } from './decisions-file.ts'
 import type { Decision, Decisions } from './decisions.ts'
 
-/** How many results of each group a node gets that has missed them. */
+/** The number of results per group in a full exchange of state, for nodes that have missed the broadcasts. */
 const repeatedMax = 4
 
 const isResult = ({ kind }: Decision): boolean => kind === 'sent' || kind === 'failed'
@@ -14,7 +14,8 @@ const encode = (groups: ReturnType<Decisions['groups']>): Uint8Array =>
   encodeDelimited(encodeDecisions({ groups: () => groups }))
 
 /**
- * @param store shares the labels of its alerts, which every notification of a large group would otherwise hold again.
+ * @param store lets decoded decisions share the labels of stored alerts. Otherwise every notification of a large group
+ * would hold its own copy of them.
  */
 export function sharedDecisions(decisions: Decisions, store: Pick<AlertStore, 'identityOf'>): GossipedState {
   const state: GossipedState = {
@@ -30,7 +31,7 @@ export function sharedDecisions(decisions: Decisions, store: Pick<AlertStore, 'i
     },
   }
   decisions.onNote = (group, decision) => {
-    // The count of failed attempts follows with the next exchange of the whole state
+    // Only the first of repeated failures is broadcast. Their count follows with the next full exchange of state.
     if (decision.kind === 'sent' || (isResult(decision) && decision.times === 1))
       state.broadcast(encode([[group, [decision]]]))
   }

@@ -9,11 +9,11 @@ import { isResolved, type Alert } from '../alerts/alert.ts'
 import type { Route } from '../routing/route.ts'
 import { timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 
-/** The longest warm-up of rules, and an evaluation at the default interval. After that, an unconfirmed alert pages. */
+/** The longest wait: the maximum warm-up of rules plus one default interval. Then an unconfirmed alert pages. */
 export const confirmationMsMax = 200_000
 
 /**
- * The alerts that the group waits for. None if another alert is to be paged, which must not be delayed.
+ * The alerts that the group waits for. Empty if the group has another alert to page for, which must not be delayed.
  * @param resumedMs when the server started, or resumed after a freeze.
  */
 export function awaitedAlerts(

@@ -25,8 +25,9 @@ export function entriesOf(receiver: ReceiverOptions): Entry[] {
 type Routing = Readonly<{ route: RouteOptions; receivers: readonly ReceiverOptions[] }>
 
 /**
- * The servers of an Alertmanager's file and of its saved configurations. Leaves out receivers without a route, and
- * servers that a template or the integration chooses.
+ * The servers of the receivers in an Alertmanager's configuration file, and in the configurations that users have
+ * saved. A `ServerRoute` is a network path, and unrelated to the routing tree. Leaves out receivers that no route of
+ * the tree uses, and servers that a template or the integration chooses.
  */
 export function receiverRoutes(
   { config, saved }: Readonly<{ config: Routing; saved: ReadonlyMap<string, Routing> }>,

@@ -1,5 +1,6 @@
-// The ports of saved receivers. Destinations are checked for each request, because templates and redirects choose them
-// only then.
+// Restricts the I/O of receivers that users have saved, as opposed to those of the configuration file: they can read no
+// files and no environment, and connect only to allowed destinations. The destination is checked for each request,
+// because templates and redirects determine it only then.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { printAddress } from '../../../core/model/net/address.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
@@ -15,7 +16,7 @@ export function confinedPorts({ http, mail }: Ports, destinations: Destinations)
     http: {
       client(options, name) {
         const checkUrl = ({ href }: URL): void => demand(destinations.refusalOf(href))
-        // The server's proxy is part of its environment, also for the clients that use it by default
+        // Proxy variables are part of the server's environment, so even clients that use them by default must not
         return http.client({ ...options, proxyFromEnvironment: false, checkUrl }, name)
       },
     },

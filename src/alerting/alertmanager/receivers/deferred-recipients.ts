@@ -5,11 +5,11 @@ import { hexOf, sha256 } from '../../../core/base/digests.ts'
 import type { Notification } from '../notification.ts'
 
 /**
- * Greylisting ends within minutes. A full mailbox may not, and the resolved alerts of a group cannot leave it until its
- * notification has ended.
+ * How long deferred recipients are retried. Greylisting ends within minutes, but a full mailbox may last, and resolved
+ * alerts cannot leave their group until the retries have ended.
  */
 const retryMsMax = 3_600_000
-/** Attempts follow each other much sooner, so an older entry is of a notification that is no longer due. */
+/** An entry is dropped after this long without an attempt. Retries come sooner, so its mail is no longer due. */
 const idleMsMax = 900_000
 
 type Entry = Readonly<{
@@ -25,7 +25,7 @@ type Entry = Readonly<{
 export type MailAttempt = Readonly<{
   /** The recipients that still lack the mail; null if nobody has it. */
   remaining: readonly string[] | null
-  /** Records the recipients that this attempt has not reached for now, and returns whether to try them again. */
+  /** Records the recipients that the server has deferred in this attempt, and returns whether to retry them. */
   defer: (recipients: readonly string[]) => boolean
 }>
 

@@ -34,8 +34,9 @@ export type Attempt = Readonly<{
   notification: Notification
   texts: Texts
   /**
-   * Set if the full message was refused, or could not be written. The integration then sends the least that its service
-   * needs, with these texts, to the same destination and under the same incident key.
+   * Null in the first try. If the full message was refused or a template failed, this holds the fallback texts. The
+   * integration then sends the smallest message that its service accepts, to the same destination and under the same
+   * incident key.
    */
   plain: PlainForm | null
   signal: Cancellation
@@ -46,7 +47,7 @@ export type Send = (attempt: Attempt) => Promise<ReceiverData | void>
 
 /** One kind of integration, the entries of `<name>_configs`. */
 export type Integration<O> = Readonly<{
-  /** The keys of an entry. */
+  /** The schema of an entry in the configuration. */
   section: Schema<O>
   /** Returns the options that an entry inherits from `global`, except http_config. */
   inherit?: (entry: O, global: ReceiverGlobals, report: Report) => Partial<O>
@@ -54,7 +55,7 @@ export type Integration<O> = Readonly<{
   client?: (options: O, http: HttpClientOptions, environment: ReceiverDependencies['environment']) => HttpClientOptions
   /** How the service formats texts. Default: not at all. */
   markup?: Markup
-  /** False if programs read the requests, and expect their usual form. */
+  /** False disables the fallback to plain text, because programs read the requests and expect their usual format. */
   hasPlainForm?: false
   open: (options: O, deps: IntegrationDependencies) => Send
 }>

@@ -1,5 +1,5 @@
-// The servers to which saved receivers may connect. Their authors are not administrators, and could otherwise reach
-// every internal service.
+// The servers to which receivers may connect if users have saved them, outside of the configuration file. These users
+// are not administrators, and could otherwise reach every internal service.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { parseHttpUrl } from '../../../core/ports/http-url.ts'

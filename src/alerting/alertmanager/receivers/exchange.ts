@@ -57,7 +57,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       ...(body !== undefined && { body: utf8Bytes(body) }),
       timeoutMs: timeoutMs > 0 ? timeoutMs : attemptMsMax,
       bodyBytesMax: responseBytesMax,
-      // otherwise the pipeline would repeat the request after a wait of half a second
+      // Lets the client repeat the request itself. A retry by the pipeline would first wait for half a second.
       repeatable: true,
       signal,
     })
@@ -94,7 +94,7 @@ export function jsonText(value: unknown): string {
 }
 
 /**
- * A limit for the whole request, in which JSON's escapes take up to six bytes.
+ * A size limit for a text that applies to the whole JSON body, in which an escaped character takes up to six bytes.
  * @param bodyOf puts the text into the body
  */
 export const bodyBytes = (max: number, bodyOf: (text: string) => object): SizeLimit => ({
@@ -124,9 +124,9 @@ export type StatusRules = Readonly<{
   limit?: RegExp
   /** Statuses of 4xx that are temporary, besides rate limits. Default: 408, Request Timeout. */
   temporary?: readonly number[]
-  /** Statuses with which the service refuses content. Default: `contentStatuses`. */
+  /** Statuses that mean that the content was refused, so that plain text is tried. Default: `contentStatuses`. */
   content?: readonly number[]
-  /** The fields that a refusal's body names. */
+  /** Extracts the names of the refused fields from the body of an error response. */
   fields?: (body: string) => readonly string[]
   /** The part of a refusal's body that goes into the message; by default all of it. */
   details?: (status: number, body: string) => string

@@ -12,7 +12,7 @@ export class SendFailure extends Error {
   readonly unsure: boolean
   /** How long the service asks to wait; 0: it does not say. */
   readonly waitMs: number
-  /** The service has refused what the message says, not its sender or destination. The plain form may be accepted. */
+  /** The service has refused the content, not the sender or destination. A plain-text message may be accepted. */
   readonly isContent: boolean
   /** The fields of the message that the service has named in its refusal. */
   readonly fields: readonly string[]

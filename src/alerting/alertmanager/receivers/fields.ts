@@ -1,4 +1,4 @@
-// Types of values that only receivers have: URLs of web servers, secret URLs, templates.
+// Schemas and checks for the configuration of receivers: URLs of web servers, secret URLs, templates and shared keys.
 import { Secret } from '../../../core/base/secret.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { httpClientConfig } from '../../../core/schema/http-client.ts'
@@ -79,6 +79,8 @@ export function atMostOne<V extends object>(
   if (isGiven(value[name]) && isGiven(value[file]))
     report(file, `at most one of ${prefix}${name} & ${prefix}${file} must be configured`)
 }
+
+/** Reports a problem unless a value is set either in the configuration or by a file, but not both. */
 export function oneOfBoth<V extends object>(
   value: V,
   report: Report,
@@ -95,6 +97,7 @@ export const webhookFields = {
   webhook_url: field(secretUrl()),
   webhook_url_file: field(filePath()),
 }
+/** The struct options for `webhookFields`: exactly one of `webhook_url` and `webhook_url_file` must be set. */
 export const webhookGiven = {
   check: (value: { webhook_url: unknown; webhook_url_file: string }, report: Report) =>
     oneOfBoth(value, report, 'webhook_url', 'webhook_url_file'),

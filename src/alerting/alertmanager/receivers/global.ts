@@ -8,7 +8,7 @@ import { atMostOne, hostPort, isGiven, secretOrFile, secretUrl, webUrl } from '.
 /** The API method for app tokens, whose messages can be changed later. */
 export const slackPostMessageUrl = 'https://slack.com/api/chat.postMessage'
 
-/** The keys in `global` for receivers, which follow resolve_timeout. */
+/** The keys of `global` that concern receivers. In the configuration, they come after `resolve_timeout`. */
 export const receiverGlobalFields = {
   http_config: field(optional(httpClientConfig), httpClientConfig.defaults()),
   jira_api_url: field(webUrl()),
@@ -43,7 +43,7 @@ export const receiverGlobalFields = {
 }
 export type ReceiverGlobals = FieldsValue<typeof receiverGlobalFields>
 
-/** Values that can be set either in `global:` or by a file, but not both. */
+/** Secrets in `global:` that can be given inline or as `<name>_file`, but not both. */
 const pairs = [
   'slack_app_token',
   'slack_api_url',
@@ -63,7 +63,7 @@ export function checkReceiverGlobals(value: ReceiverGlobals, report: Report): vo
   for (const name of pairs) atMostOne(value, report, name, `${name}_file`)
   const hasToken = isGiven(value.slack_app_token) || value.slack_app_token_file !== ''
   const hasUrl = isGiven(value.slack_api_url) || value.slack_api_url_file !== ''
-  // both may be set if their URLs are equal, as in configurations from before app tokens
+  // Both may be set if slack_api_url equals slack_app_url, as in configurations from before app tokens
   if (hasToken && hasUrl && value.slack_api_url.reveal() !== value.slack_app_url) {
     report(
       null,
@@ -74,7 +74,7 @@ export function checkReceiverGlobals(value: ReceiverGlobals, report: Report): vo
 
 /** The entry's own value, or else the one in `global`. */
 export const or = <T>(own: T, inherited: T): T => (isGiven(own) ? own : inherited)
-/** The entry's own secret, from the configuration or a file, or else both keys of `global`. */
+/** Inherits a secret and its `_file` key together: the entry's own pair if it sets either, or else the global pair. */
 export function orPair<N extends string, F extends string>(
   name: N,
   file: F,
@@ -86,7 +86,7 @@ export function orPair<N extends string, F extends string>(
   return { [name]: own ? entry[name] : inherited, [file]: own ? entry[file] : inheritedFile } as Record<N, Secret> &
     Record<F, string>
 }
-/** Reports a missing value, unless the entry itself could not be read. */
+/** Reports `message` if none of the values in `found` is set. */
 export const need = (report: Report, found: readonly unknown[], message: string): void => {
   if (!found.some(isGiven)) report(null, message)
 }

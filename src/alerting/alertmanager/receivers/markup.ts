@@ -4,8 +4,8 @@
 
 export type Markup = Readonly<{
   /**
-   * Keeps a label from notifying a whole channel, or hiding a link behind a text. It looks the same, even in a title
-   * without markup.
+   * Keeps a label value from mentioning a whole channel, or from hiding a link behind a text. The result looks
+   * unchanged, even in a title where the service reads no markup.
    */
   label: (text: string) => string
   /** Makes the service show a text as it is. */
@@ -35,7 +35,10 @@ export const withoutMentions = (text: string): string => text.replace(channelMen
 export const withoutNamedLinks = (text: string): string =>
   text.replace(/\](?=\()|<(?=[^\s<>|]+\|)/g, `$&${zeroWidthSpace}`)
 
-/** Replaces characters, except in URLs, which must keep working. @param special has no capturing group */
+/**
+ * Returns a function that replaces the matches of `special`, except inside URLs, which must keep working.
+ * @param special must have no capturing group
+ */
 function outsideUrls(special: RegExp, replace: (character: string) => string): (text: string) => string {
   const pattern = new RegExp(`(https?://[^\\s<>[\\]]+)|${special.source}`, 'giu')
   return (text) => text.replace(pattern, (found, url: string | undefined) => url ?? replace(found))

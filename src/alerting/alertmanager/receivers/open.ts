@@ -63,7 +63,7 @@ function openOne(
   }
 }
 
-/** Includes the secrets, because a new token is the usual repair. */
+/** A checksum of an integration's settings. It includes secrets, because a new token often repairs a receiver. */
 function digestOf(options: AnyEntry): number {
   const text = JSON.stringify(options, function (this: Record<string, unknown>, key, value: unknown) {
     const original = this[key]

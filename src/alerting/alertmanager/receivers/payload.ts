@@ -1,5 +1,5 @@
-// Structures of the configuration whose texts are templates: a webhook's own payload, PagerDuty's details, Jira's
-// fields.
+// Expands nested structures of the configuration whose strings are templates: a webhook's custom payload, PagerDuty's
+// details, and Jira's fields.
 import { resolveScalar } from '../../../core/yaml/scalar.ts'
 import { parseYaml } from '../../../core/yaml/tree.ts'
 import type { YamlNode } from '../../../core/yaml/tree.ts'
@@ -19,8 +19,8 @@ export function expandStructure(value: unknown, texts: Texts): unknown {
 }
 
 /**
- * An integer that is too large for a number, such as an id of Discord. If the runtime cannot write it exactly, it
- * becomes a string.
+ * Makes JSON.stringify write an integer that is too large for a double, such as a Discord id, with all its digits. On
+ * runtimes without `JSON.rawJSON`, it becomes a string.
  */
 function exactly(digits: string): unknown {
   const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown }
@@ -33,6 +33,7 @@ function exactIntegers(this: unknown, _: string, value: unknown, context?: Reado
   return isInexact && /^-?\d+$/.test(context?.source ?? '') ? exactly(context!.source!) : value
 }
 
+/** Parses the output of a template as a YAML value. Output that is not valid YAML stays a string. */
 function typed(text: string): unknown {
   // most structured outputs are JSON, which may be long and is parsed faster than YAML
   if (/^\s*[[{]/.test(text)) {
@@ -82,7 +83,7 @@ function plain(node: YamlNode): unknown {
 
 function withSortedKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withSortedKeys)
-  // objects without a prototype stand for exact integers, and must stay unchanged
+  // Objects without a prototype come from `JSON.rawJSON` (see `exactly`), and must stay unchanged
   if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) === null) return value
   return sorted(Object.entries(value).map(([key, inner]) => [key, withSortedKeys(inner)]))
 }

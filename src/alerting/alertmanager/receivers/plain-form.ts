@@ -19,7 +19,7 @@ type Escape = (text: string) => string
 /** Line breaks and other control characters become spaces. */
 const oneLine = (text: string): string => text.toWellFormed().replace(/\p{Cc}+/gu, ' ')
 
-/** A label's name or value, so short that it leaves room for the others. */
+/** Shortens a label's name or value to one line, so that it leaves room for the other labels. */
 export const shortened = (text: string): string => truncate(oneLine(text), valueMax)
 
 const pairsOf = (labels: Labels, escape: Escape): string =>
@@ -45,7 +45,7 @@ export function plainTitle(notification: Notification, escape: Escape): string {
   return escape(truncate(parts.filter((part) => part !== '').join(' '), titleMax))
 }
 
-/** The same page as in default templates. */
+/** The link to the receiver's alerts, as in the default templates. */
 export const linkOf = ({ externalUrl, receiver }: Notification): string =>
   `${externalUrl}/#/alerts?receiver=${escapeQuery(escapedReceiver(receiver))}`
 

@@ -1,6 +1,6 @@
 import { SendFailure } from './failure.ts'
 
-/** Bytes that are no UTF-8 become U+FFFD: error pages of proxies come in any encoding. */
+/** Invalid UTF-8 becomes U+FFFD instead of an error, because error pages of proxies come in any encoding. */
 const lenient = new TextDecoder()
 
 /**
@@ -26,7 +26,10 @@ export class ReceiverResponse {
     return lenient.decode(this.#body)
   }
 
-  /** The body of a refusal, as far as it arrived. Error pages often quote the path and query, which may be secret. */
+  /**
+   * The body for error messages; '' if it is incomplete. The request's path and query are redacted, because error pages
+   * often quote them and they may be secret.
+   */
   get errorBody(): string {
     if (this.#body instanceof SendFailure) return ''
     const { pathname = '', search = '' } = URL.parse(this.#url) ?? {}

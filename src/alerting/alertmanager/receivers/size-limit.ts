@@ -17,7 +17,7 @@ export const codeUnits = (max: number): SizeLimit => ({ max, sizeOf: (text) => t
 /** The longest title, in characters, where titles share a limit with the text. */
 export const titleMax = 1024
 
-/** Has no punctuation, which Telegram's MarkdownV2 would require to be escaped. */
+/** The note about omitted alerts. It has no punctuation, which would need escaping in Telegram's MarkdownV2. */
 export const moreAlerts = (count: number): string => `and ${count} more ${count === 1 ? 'alert' : 'alerts'}`
 
 export const addParagraph = (text: string, note: string): string => `${text.trimEnd()}\n\n${note}`

@@ -15,7 +15,7 @@ import { utf8Length } from '../../../core/base/bytes.ts'
 const messageBytesMax = 20_000
 const textBytesMin = 2_000
 
-/** A text alone cannot mention anybody in Teams. */
+/** Labels need no protection against mentions, because text alone cannot mention anybody in Teams. */
 export const teamsMarkup: Markup = { ...markdown, label: withoutNamedLinks }
 
 /**

@@ -64,7 +64,10 @@ export async function sendWithin(
   return result
 }
 
-/** Why a test has failed; null if it has passed. A refused message fails, although a real one would get through. */
+/**
+ * Why a test has failed; null if it has passed. A test also fails if the service has refused the full message, although
+ * the fallback to plain text was delivered.
+ */
 export function testProblem(result: SendResult): string | null {
   if (result.kind === 'failed') return result.message
   return result.fallback?.reason === 'refused' ? `${result.fallback.message} (plain text was sent instead)` : null

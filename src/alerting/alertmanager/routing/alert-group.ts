@@ -7,11 +7,11 @@ export class AlertGroup {
   readonly route: Route
   readonly labels: Labels
   readonly #key: string
-  /** The key with the route's `legacyKey`; null if it is the same. */
+  /** The group key in the format of release 0.3 and earlier (`Route.legacyKey`); null if both formats are equal. */
   readonly legacyKey: string | null
   usesLegacyKey = false
   readonly #alerts = new Map<string, Alert>()
-  /** Next flush on the monotonic clock: one every `group_interval` after the first. Infinity: not yet known. */
+  /** When the next flush (check for notifications) is due, on the monotonic clock. Infinity until it is scheduled. */
   dueMs = Infinity
   /** Number of flushes, including the current one. */
   flushes = 0
@@ -56,11 +56,11 @@ export class AlertGroup {
     this.mutedBy = mutedBy
     this.#unprocessed.clear()
   }
-  /** How an alert of the group stood at the last flush. */
+  /** The state of one of the group's alerts at the last flush; `unprocessed` if it has joined since. */
   stateOf(alert: AlertIdentity): 'active' | 'suppressed' | 'unprocessed' {
     return this.#unprocessed.has(alert) ? 'unprocessed' : this.#suppressed.has(alert) ? 'suppressed' : 'active'
   }
-  /** Removes settled alerts, except those that have changed since. */
+  /** Removes alerts whose resolution has been handled, except those that have been updated since. */
   forget(settled: readonly Alert[]): void {
     for (const alert of settled) if (this.has(alert)) this.#alerts.delete(alert.identity.key)
   }

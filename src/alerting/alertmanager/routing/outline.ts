@@ -1,6 +1,7 @@
+// Reduces an Alertmanager's configuration to what decides who is notified when, without addresses or secrets.
 import { parse } from 'yaml'
 
-/** Begins the configuration that a tenant sees, which is not all that decides about its notifications. */
+/** The first line of the configuration that a tenant sees. It marks that configuration as incomplete. */
 export const restrictedMark = '# Tenants do not see the shared routes and receivers, which also get their alerts.\n'
 
 /**

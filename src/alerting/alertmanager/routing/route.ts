@@ -1,5 +1,5 @@
-// The routing tree: which receivers an alert goes to, and how alerts are grouped. Source: alertmanager
-// dispatch/route.go.
+// The routing tree: which receivers an alert goes to, and how alerts are grouped.
+// Source: alertmanager dispatch/route.go.
 import { appendAll } from '../../../core/base/append-all.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
@@ -48,7 +48,7 @@ export class Route {
   readonly key: string
   /** Up to release 0.3, keys lacked the anchors of `match_re`. */
   readonly legacyKey: string
-  /** The matchers with the index of each node, which is unique. */
+  /** Like `key`, but with the index of each node among its siblings, so that it is unique. */
   readonly id: string
 
   constructor(options: RouteOptions, parent: Route | null = null, index = 0) {

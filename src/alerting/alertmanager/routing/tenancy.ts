@@ -37,8 +37,8 @@ export function effectiveRouting(
     inhibitRules: inhibitRules.map((rule) => {
       const sourceMatchers = rule.sourceMatchers.concat(own)
       const targetMatchers = rule.targetMatchers.concat(own)
-      // An administrator who names the tenant of the source, such as namespace="kube-system", means it to inhibit
-      // others.
+      // A rule whose source names a tenant, such as namespace="kube-system", is meant to inhibit other tenants' alerts.
+      // All other rules apply within each tenant.
       const isShared = label !== '' && !namesTenant(sourceMatchers, label)
       return { ...rule, sourceMatchers, targetMatchers, ...(isShared && { tenantLabel: label }) }
     }),
@@ -52,7 +52,10 @@ export function mixingRoutes(route: Route, label: string): Route[] {
   return route.groupBy === 'all' || route.groupBy.has(label) ? below : [route, ...below]
 }
 
-/** Routes for a single tenant keep their `group_by`, and so the group keys by which receivers identify incidents. */
+/**
+ * Adds the tenant label to `group_by` throughout a tree. Routes for a single tenant are left unchanged, so that they
+ * keep the group keys by which receivers identify incidents.
+ */
 function groupedByTenant(
   route: RouteOptions,
   label: string,

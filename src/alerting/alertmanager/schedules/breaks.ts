@@ -1,5 +1,5 @@
-// Compares the breaks of a schedule with the routes. A group is flushed once in each `group_interval`, so it can miss
-// every break that is not longer than that interval. An outage then never pages.
+// Checks that the breaks between the windows of a recurring silence are long enough for the routes. A group is flushed
+// once per `group_interval`, so it can miss every break that is not longer than that. An outage then never pages.
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
@@ -9,7 +9,7 @@ import { listedValues } from '../silence-tenants.ts'
 /** A serious warning is a reason to refuse a new schedule. For an existing one, it is shown on every page. */
 export type ScheduleWarning = Readonly<{ text: string; isSerious: boolean }>
 
-/** `isSelected`: the route needs no label other than those for which the schedule has values. */
+/** `isSelected`: the route and its ancestors test only labels whose values the schedule's matchers determine. */
 type ReachedRoute = Readonly<{ intervalMs: number; isSelected: boolean }>
 
 /**

@@ -1,5 +1,6 @@
-// Calculates the windows of a schedule from its cron expression and its time zone. This file is loaded with the first
-// schedule, because the cron library takes memory. That library knows only the runtime's zones, so it gets wall times.
+// Calculates the windows in which a recurring silence mutes, from its cron expression and its time zone. This file is
+// loaded only with the first schedule, because the cron library takes memory. That library knows only the runtime's
+// time zones, so it is given wall times (local clock readings, written as UTC), and the zone is applied here.
 //
 // When summer time begins, a start in the missing hour moves to the end of that hour. When it ends, a start in the
 // repeated hour counts only the first time. Expressions with `*` or a step in the minute or hour follow the clock
@@ -11,7 +12,7 @@ import { printDuration } from '../../../core/model/duration.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { CronExpression, refuse } from './cron.ts'
 
-/** Half-open. */
+/** A time range; `endMs` is exclusive. */
 export type Window = Readonly<{ startMs: number; endMs: number }>
 
 const dayMs = 86_400_000
@@ -22,7 +23,7 @@ export class Calendar {
   readonly cron: CronExpression
   readonly #timing: Timing
   readonly #zone: TimeZone
-  /** No window starts before the first, or at or after the second. */
+  /** Windows may start only in this range, which comes from the schedule's first and last day. */
   readonly #bounds: Readonly<{ startMs: number; endMs: number }>
 
   /** @throws PromhiveError BAD_REQUEST */
@@ -55,7 +56,10 @@ export class Calendar {
     return first?.startMs === startMs ? first : null
   }
 
-  /** The window that starts at this time, or would do so by other time zone data. Null if none is near. */
+  /**
+   * The window that starts at this time, or else the nearest within `shiftMsMax`, because other time zone data may have
+   * put it there. Null if there is none.
+   */
   windowNear(startMs: number): Window | null {
     const exact = this.windowAt(startMs)
     if (exact !== null) return exact

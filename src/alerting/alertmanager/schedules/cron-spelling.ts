@@ -1,5 +1,5 @@
-// Translates spellings that other schedulers accept, for the error message. They are not accepted here, because peers
-// of earlier releases could not read such a schedule.
+// Rewrites cron spellings that other schedulers accept, so that an error message can suggest the supported form. They
+// are not simply accepted, because peers of earlier releases could not read such a schedule.
 
 type Field = Readonly<{ first: number; last: number; names: readonly string[] }>
 

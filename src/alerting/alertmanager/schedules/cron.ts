@@ -40,7 +40,7 @@ export class CronExpression {
     return this.#cron.nextRun(new Date(wallMs))?.getTime() ?? null
   }
 
-  /** These do not depend on the present day, nor on summer time. */
+  /** The shortest and longest gap between starts. The result depends neither on today's date nor on summer time. */
   distances(): Distances {
     const { hour: hours, minute: minutes } = this.#pattern
     const timesMs = Array.from({ length: 24 * 60 }, (_, i) => i)

@@ -1,4 +1,5 @@
-// The versions of silences that a schedule writes. An occurrence is the silence of one window.
+// Builds the silences that a recurring schedule writes, and new versions of them. An occurrence is the silence of one
+// window. A `MeshSilence` is a silence as peers exchange and store it.
 //
 // All peers create the same occurrence, with the same id and update time, so they need no leader. That time is older
 // than the schedule, so any change by a user wins over it, also against a peer that creates the occurrence later.
@@ -55,7 +56,7 @@ export function cancelled(mesh: MeshSilence, nowMs: number): MeshSilence {
   return { ...next, silence: { ...next.silence, matcherSets: [[marker]], annotations: {} } }
 }
 
-/** A version that replaces `edited` and has other times. It is only 1 ns newer, so that a user's later change wins. */
+/** The next version of `edited`, with the given times. It is only 1 ns newer, so that a user's later change wins. */
 export function corrected(edited: MeshSilence, times: Pick<Silence, 'startsAtMs' | 'endsAtMs'>): MeshSilence {
   const { startsAtMs, endsAtMs } = times
   return {

@@ -14,7 +14,10 @@ import { scheduleLimits } from './schedule-limits.ts'
 import type { ListedWindow, WindowChoice } from './schedules.ts'
 import type { PlannedWindow, Timetable } from './timetable.ts'
 
-/** The state of a schedule. It is valid from `madeMs` until a window or an occurrence starts or ends, at `dueMs`. */
+/**
+ * The upcoming windows and the warnings of a schedule. A plan is valid from `madeMs` until `dueMs`, when the next
+ * window or its silence (an "occurrence") starts or ends.
+ */
 export type Plan = Readonly<{
   next: readonly PlannedWindow[]
   skipped: readonly PlannedWindow[]

@@ -1,4 +1,6 @@
-// Bounds the number and the cost of schedules. Only additions are checked, because all peers must agree on the rest.
+// Limits the number and the memory of schedules (recurring silences). Each is stored as a record, and creates one
+// silence, an "occurrence", per window. The limits apply only when a user adds a schedule: those that arrive from peers
+// are always accepted, because all peers must agree.
 import { encodeSilence, silenceBytes, type MeshSilence } from '../../../../protocols/alertmanager/silence.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { tenantsKey } from '../silence-tenants.ts'
@@ -6,17 +8,17 @@ import { versionOf, type Version } from '../silences.ts'
 
 export const scheduleLimits = {
   runningMax: 500,
-  /** Includes ended schedules, whose records stay so that they cannot return. */
+  /** Includes ended schedules. Their records stay, so that an outdated peer cannot bring them back. */
   recordsMax: 10_000,
   /** How long an ended record stays. No peer is expected to be down for longer. */
   endedKeptMs: 366 * 86_400_000,
-  /** One tenant's share of these two numbers, and of the memory. */
+  /** One tenant's share of `runningMax`, of `recordsMax` and of the memory. */
   tenantShare: 1 / 5,
   /** Size of a record, with its matchers, comment and annotations. */
   recordBytesMax: 8 << 10,
   /** The share of the silences' memory that schedules may need. The rest stays free for an emergency. */
   memoryShare: 1 / 2,
-  /** The same limit if there is much memory. It keeps the state small enough for an exchange between peers. */
+  /** An absolute cap on that memory. It keeps the state small enough for an exchange between peers. */
   memoryBytesMax: 64 << 20,
   /** An expired occurrence is kept for at most about this many further windows. */
   keptWindows: 10,
@@ -26,7 +28,7 @@ export const scheduleLimits = {
 
 export type CountedRecord = Version & Readonly<{ isRunning: boolean }>
 
-/** A running schedule also has a current and a next occurrence, and the expired ones. Each is about as large. */
+/** Counts each running schedule with its current, next and kept expired occurrences, each as large as its record. */
 function memoryOf(records: readonly CountedRecord[]): number {
   const runningFactor = 3 + scheduleLimits.keptWindows
   return records.reduce((sum, { memoryBytes, isRunning }) => sum + (isRunning ? runningFactor : 1) * memoryBytes, 0)

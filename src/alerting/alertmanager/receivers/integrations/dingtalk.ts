@@ -1,4 +1,5 @@
-// DingTalk, an extension of Promhive.
+// Sends notifications to DingTalk. This integration is an extension of Promhive.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { hmacSha256 } from '../../../../core/base/digests.ts'
 import { alwaysPrinted, bool, field, list, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
@@ -31,10 +32,10 @@ type DingTalkOptions = ValueOf<typeof section>
 
 export const dingtalk: Integration<DingTalkOptions> = { section, markup: { ...markdown, escapesDefaults: true }, open }
 
-/** More than 20 messages per minute. */
+/** Error codes for the rate limit of 20 messages per minute. */
 const limitCodes = [130_101, 410_100]
 const busyCode = -1
-/** A missing parameter; an unsafe link; an unsuitable text, picture or other content. */
+/** Error codes for refused content: a missing parameter, an unsafe link, an unsuitable text, picture or other. */
 const contentCodes = [40_035, 430_101, 430_102, 430_103, 430_104]
 
 /** @see https://open.dingtalk.com/document/robots/custom-robot-access */

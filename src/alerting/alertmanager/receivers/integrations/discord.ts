@@ -1,4 +1,5 @@
-// Discord. Source: alertmanager notify/discord.
+// Sends notifications to Discord. Source: alertmanager notify/discord.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { address, field, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { omitEmpty, webhookUrlOf, post } from '../exchange.ts'

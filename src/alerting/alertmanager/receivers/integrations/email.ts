@@ -1,4 +1,5 @@
-// Mail. Source: alertmanager notify/email.
+// Sends notifications by mail. Source: alertmanager notify/email.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { parseAddress } from '../../../../core/model/net/address.ts'
 import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../../core/schema/http-client.ts'
@@ -174,7 +175,7 @@ function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, 
 function open(options: EmailOptions, deps: IntegrationDependencies): Send {
   const deferredRecipients = new DeferredRecipients()
 
-  /** @param remaining see MailAttempt */
+  /** @param remaining the recipients that still lack this mail; null if nobody has it yet. */
   const deliver = async (
     mail: OutgoingMail,
     remaining: readonly string[] | null,
@@ -186,7 +187,7 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const { recipients, isContent = false } = thrown.detail as MailFailure
       if (remaining !== null && recipients !== undefined) return recipients
-      // only errors in the configuration are permanent; all others may pass
+      // Errors in the configuration are permanent; all others may be temporary
       const retry = !['BAD_REQUEST', 'CONFIG_INVALID', 'FORBIDDEN'].includes(thrown.code)
       throw new SendFailure(thrown.message, { retry, reason: signal.aborted ? 'contextCanceled' : 'other', isContent })
     }
@@ -198,7 +199,7 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
     const { remaining, defer } = deferredRecipients.begin(notification, mail.to, deps.clock.monotonicMs())
     const { refused, deferred } = await deliver(mail, remaining, attempt)
     if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')
-    // `unsure`, because those who have the mail must get the end of its alerts, even if the others are never reached
+    // `unsure`, because the recipients who got the mail need its resolution, even if the others are never reached
     if (defer(deferred))
       throw new SendFailure(`the mail server has deferred ${deferred.join(', ')}`, {
         retry: true,

@@ -1,4 +1,5 @@
-// Google Chat, an extension of Promhive.
+// Sends notifications to Google Chat. This integration is an extension of Promhive.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { alwaysPrinted, bool, struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { bodyBytes, groupHash, webhookUrlOf, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'

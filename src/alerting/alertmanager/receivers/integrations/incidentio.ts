@@ -1,4 +1,5 @@
-// incident.io. Source: alertmanager notify/incidentio.
+// Sends notifications to incident.io. Source: alertmanager notify/incidentio.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import {
   alwaysPrinted,
   field,

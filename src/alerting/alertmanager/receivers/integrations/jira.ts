@@ -1,5 +1,5 @@
-// Jira: one issue per group, identified by a label. The issue is created, updated, closed and reopened. Source:
-// alertmanager notify/jira.
+// Jira: one issue per group, identified by a label. The issue is created, updated, closed and reopened.
+// Source: alertmanager notify/jira.
 //
 // If Jira refuses an issue's content, the notification is sent again in its "plain form", whose title and text use no
 // templates (../plain-form.ts). `Attempt.plain` is that form, and null in the first attempt.

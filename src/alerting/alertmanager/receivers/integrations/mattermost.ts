@@ -1,4 +1,5 @@
-// Mattermost. Source: alertmanager notify/mattermost.
+// Sends notifications to Mattermost. Source: alertmanager notify/mattermost.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import {
   address,
   bool,

@@ -1,4 +1,5 @@
-// Microsoft Teams by connectors. Source: alertmanager notify/msteams.
+// Sends notifications to Microsoft Teams through a connector. Source: alertmanager notify/msteams.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { webhookUrlOf } from '../exchange.ts'

@@ -1,4 +1,5 @@
-// Opsgenie. Source: alertmanager notify/opsgenie.
+// Creates, updates and closes alerts in Opsgenie. Source: alertmanager notify/opsgenie.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'
@@ -114,7 +115,7 @@ function fullAlert(options: OpsGenieOptions, texts: Texts): Record<string, unkno
   }
 }
 
-/** Keeps the valid parts of the fields by which Opsgenie routes an alert. */
+/** The fallback alert. It keeps the valid parts of the fields by which Opsgenie routes an alert. */
 function plainAlert(options: OpsGenieOptions, texts: Texts, plain: PlainForm): Record<string, unknown> {
   const isValid = ({ id, name, username, type }: Responder): boolean =>
     responderTypes.includes(type.toLowerCase()) && (id ?? name ?? username) !== undefined

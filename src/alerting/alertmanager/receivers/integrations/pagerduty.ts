@@ -1,4 +1,5 @@
-// PagerDuty. Source: alertmanager notify/pagerduty.
+// Triggers and resolves incidents in PagerDuty. Source: alertmanager notify/pagerduty.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import {
   address,
   alwaysPrinted,
@@ -103,7 +104,7 @@ function pagerdutyDetails(status: number, body: string): string {
 
 const severities = ['critical', 'error', 'warning', 'info']
 
-/** What both versions of the API say about a group. */
+/** The fields that versions 1 and 2 of the Events API have in common. */
 type Event = Readonly<{
   key: string
   action: 'trigger' | 'resolve'
@@ -115,7 +116,7 @@ type Event = Readonly<{
 /** Puts the details into an event. */
 type Message = (details: Record<string, unknown>) => Record<string, unknown>
 
-/** A service key means the first API, a routing key the second. */
+/** A service key selects version 1 of the Events API, and a routing key version 2. */
 function open(options: PagerDutyOptions, { client, files }: IntegrationDependencies): Send {
   const isV1 = !options.service_key.isEmpty || options.service_key_file !== ''
   const keyName = isV1 ? 'service_key' : 'routing_key'
@@ -144,7 +145,10 @@ function open(options: PagerDutyOptions, { client, files }: IntegrationDependenc
   }
 }
 
-/** @param total the number of alerts, of which the details list as many as fit */
+/**
+ * The JSON of the event, with as many alerts in its details as fit PagerDuty's size limit.
+ * @param total the number of alerts in the notification
+ */
 function fittingBody(message: Message, options: PagerDutyOptions, texts: Texts, total: number): string {
   const detailsOf = (from: Texts) => expandStructure(options.details, from) as Record<string, unknown>
   const fits = (json: string): boolean => utf8Length(json) <= pagerdutyBytesMax

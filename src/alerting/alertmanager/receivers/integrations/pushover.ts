@@ -1,4 +1,5 @@
-// Pushover. Source: alertmanager notify/pushover.
+// Sends notifications to Pushover. Source: alertmanager notify/pushover.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
@@ -63,7 +64,7 @@ function fullParameters(options: PushoverOptions, texts: Texts): Record<string, 
   }
 }
 
-/** Keeps the devices and the urgency, within what Pushover allows. */
+/** The fallback message. It keeps the devices and the priority, with values that Pushover accepts. */
 function plainParameters(options: PushoverOptions, texts: Texts, plain: PlainForm): Record<string, string> {
   const devices = texts.optional(options.device).split(',')
   const defaultPriority = statusOf(plain.notification.alerts) === 'firing' ? '2' : '0'

@@ -1,4 +1,5 @@
-// Rocket.Chat. Source: alertmanager notify/rocketchat.
+// Sends notifications to Rocket.Chat. Source: alertmanager notify/rocketchat.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import {
   address,
   alwaysPrinted,

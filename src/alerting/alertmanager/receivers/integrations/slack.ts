@@ -1,4 +1,5 @@
-// Slack. Source: alertmanager notify/slack.
+// Sends notifications to Slack. Source: alertmanager notify/slack.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { Secret } from '../../../../core/base/secret.ts'
 import {
   address,
@@ -133,7 +134,7 @@ function inherit(entry: SlackOptions, global: ReceiverGlobals, report: Report): 
     [url.api_url, url.api_url_file, token.app_token, token.app_token_file],
     'no Slack API URL nor App token set either inline or in a file',
   )
-  // messages sent with a token to app_url can be changed; of other URLs, only Slack's own method supports this
+  // Only Slack's API can update messages. It is used with an app token, or if api_url is its chat.postMessage.
   for (const option of ['update_message', 'post_updates_to_thread'] as const) {
     if (!entry[option] || hasToken || url.api_url.reveal() === slackPostMessageUrl) continue
     report(option, `${option} can only be used with bot tokens. api_url must be set to ${slackPostMessageUrl}`)
@@ -209,11 +210,12 @@ function fullMessage(options: SlackOptions, texts: Texts): Record<string, unknow
   }
 }
 
-/** Errors of Slack's API, by what helps. @see https://api.slack.com/methods/chat.update#errors */
+/** Errors of Slack's API that are retried. @see https://api.slack.com/methods/chat.update#errors */
 const temporaryErrors = [
   'service_unavailable', 'internal_error', 'fatal_error', 'request_timeout', 'update_failed',
   'external_channel_migrating', 'org_login_required', 'team_added_to_org',
 ] // prettier-ignore
+/** Errors that refuse the content, so that plain text is tried. */
 const contentErrors = [
   'invalid_attachments', 'too_many_attachments', 'attachment_payload_limit_exceeded', 'msg_too_long',
   'msg_blocks_too_long', 'no_text', 'invalid_blocks', 'invalid_payload', 'invalid_arguments',
@@ -234,7 +236,8 @@ class LostMessage extends SendFailure {}
 function open(options: SlackOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, plain, signal, logger }) => {
     const { threadTs, channelId, form } = notification.data
-    // chat.update keeps the old text or attachments unless it gets empty ones, so the log notes a message in plain form
+    // chat.update keeps the old text or attachments unless it gets empty ones. So the notification log records in
+    // `form` whether the message is in plain form, and a full message that replaces a plain one clears its text.
     const message =
       plain === null
         ? { ...(form === 'plain' && { text: '' }), ...fullMessage(options, texts) }

@@ -1,4 +1,5 @@
-// Amazon SNS: a signed call of Publish. Source: alertmanager notify/sns, AWS' query protocol.
+// Sends notifications to Amazon SNS, as signed calls of Publish. Source: alertmanager notify/sns, AWS' query protocol.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { messageOf } from '../../../../core/base/errors.ts'
 import { hexOf, sha256 } from '../../../../core/base/digests.ts'
 import { escapeQuery } from '../../../../core/base/escapes.ts'
@@ -77,10 +78,10 @@ function subjectOf(text: string): string {
 }
 
 /**
- * A FIFO topic accepts a message with an id of the last five minutes, and drops it. So the id differs between
- * notifications, even if a repeat has the same text, and stays the same for a retry and between peers. The text itself
- * would not do: it may have the current time or the URL of a peer. Ids apply to the whole topic, to which several
- * entries may publish.
+ * The MessageDeduplicationId for a FIFO topic, which silently drops a message whose id it has seen in the last five
+ * minutes. The id must differ between notifications, even if a repeat has the same text. It must be the same for a
+ * retry and on all peers, so the expanded text is unsuitable: it may contain the current time or the URL of a peer. Ids
+ * apply to the whole topic, to which several entries may publish, so the entry's templates are hashed too.
  */
 function deduplicationId({ message, subject, attributes }: SnsOptions, notification: Notification): string {
   const { groupKey, receiver, previousAtMs } = notification

@@ -1,4 +1,5 @@
-// Telegram. Source: alertmanager notify/telegram.
+// Sends notifications to Telegram. Source: alertmanager notify/telegram.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import {
   alwaysPrinted,
   bool,
@@ -76,7 +77,7 @@ const htmlLimit: SizeLimit = {
   sizeOf: (html) => (utf8Length(html) > markupBytesMax ? Infinity : shownLength(html)),
 }
 
-/** Telegram has status 400 for these too, but another text would not help. */
+/** Errors about the destination. They have status 400 like refused content, but plain text would not help. */
 const wrongDestination = /chat not found|thread not found|topic_closed|not enough rights/i
 
 /** Nearly all errors of Telegram are temporary, so they are retried. */
@@ -129,8 +130,8 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       // Telegram would refuse Markdown whose markup was cut, and the unescaped punctuation of plain text
       await send(text, (shortened === 'cut' || isFallback) && !isHtml ? '' : options.parse_mode)
     } catch (thrown) {
-      // One unpaired underscore in a label is enough for this. Unlike the plain form, the text without formatting still
-      // has the annotations
+      // A single unpaired underscore in a label makes Telegram refuse the markup. Send the same text without
+      // formatting, because unlike the plain form it still has the annotations.
       if (!(thrown instanceof SendFailure) || !/can't parse entities/i.test(thrown.message)) throw thrown
       await send(texts.body(options.message, textLimit), '')
       texts.fallBack({ reason: 'refused', message: thrown.message })

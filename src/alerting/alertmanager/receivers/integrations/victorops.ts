@@ -1,4 +1,5 @@
-// VictorOps. Source: alertmanager notify/victorops.
+// Sends notifications to VictorOps. Source: alertmanager notify/victorops.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 import { alwaysPrinted, field, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'

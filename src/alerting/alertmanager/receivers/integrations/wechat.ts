@@ -1,5 +1,6 @@
-// WeChat Work: requests a token, which is valid for two hours, then sends the message. Source: alertmanager
-// notify/wechat.
+// Sends notifications to WeChat Work. It first requests an access token, which is valid for two hours.
+// Source: alertmanager notify/wechat.
+// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
 
 import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
@@ -68,14 +69,14 @@ function checkStatus(status: number): void {
 }
 
 const busyCode = -1
-/** Too many calls per minute, or at a time. */
+/** Error codes for too many calls per minute, or too many concurrent calls. */
 const limitCodes: readonly unknown[] = [45_009, 45_033]
-/** The token has expired, or is no longer valid. */
+/** Error codes for a token that has expired, or is no longer valid. */
 const tokenCodes: readonly unknown[] = [42_001, 40_014]
-/** The text is empty, or too long. */
+/** Error codes for a text that is empty or too long. */
 const contentCodes: readonly unknown[] = [44_004, 45_002]
 
-/** Throws for errors that pass by themselves, which a request for a token may have too. */
+/** Throws if a reply has a temporary error. Replies to both messages and token requests can have these. */
 function checkTemporary({ errcode, errmsg }: Readonly<Record<string, unknown>>): void {
   if (errcode === undefined) throw new SendFailure('the answer is not JSON', { retry: true })
   if (errcode === busyCode) throw new SendFailure(String(errmsg), { retry: true, reason: 'serverError' })
