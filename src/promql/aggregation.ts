@@ -20,7 +20,10 @@ import { floatSample, histogramSample, isMetadataLabel, type HistogramRow } from
 
 export type AccumulatedOp = 'sum' | 'avg' | 'count' | 'group' | 'min' | 'max' | 'stddev' | 'stdvar'
 
-/** Beyond this, few series share their labels, and remembering them would keep a label set of each series alive. */
+/**
+ * Limits `#groupsByObject`. With more distinct objects, few series share their labels, and the cache would only keep a
+ * label set of each series alive.
+ */
 const cachedLabelSetsMax = 4_096
 
 /** Finds the group of a series. Groups are numbered in the order in which they appear. */
@@ -34,7 +37,7 @@ export class Grouping {
   /** A cache by object identity, which saves the lookup in `#groups`; null unless series share label objects. */
   readonly #groupsByObject: Map<Labels, number> | null
 
-  /** @param isShared whether series often have the same object as labels. */
+  /** @param isShared whether many series refer to the same labels object. */
   constructor(names: readonly string[], without: boolean, budget: Budget, isShared = false) {
     this.#budget = budget
     this.#groups = new LabelSetNumbers((bytes) => budget.reserve(bytes))
@@ -112,7 +115,7 @@ export const incompatible = 8
 /** The sum of an `avg` would overflow, so the cell keeps a running mean instead. */
 export const incremental = 16
 
-/** Keeps the sum of up to 2³² finite values finite. */
+/** If values are scaled by this factor, a sum of up to 2³² finite values cannot overflow. */
 const sumScale = 2 ** -32
 
 /** Memory of a HistogramCell without its buckets. */
@@ -462,7 +465,7 @@ export class Accumulator {
     known.mean = next.result
   }
 
-  /** If buckets have to be widened, the sum depends on the order of the histograms. */
+  /** Notes that the result depends on the order of the histograms, if adding these two has to widen buckets. */
   #noteLayouts(a: Histogram, b: Histogram): void {
     if (a.schema !== b.schema || a.zeroThreshold !== b.zeroThreshold) this.#annotations.dependsOnRange(this.#span)
   }
@@ -500,7 +503,7 @@ export class Accumulator {
 
   /**
    * Merges the partial result of another accumulator into this one.
-   * @param groups for each of its groups, the number here.
+   * @param groups for each group of `part`, the number of that group in this accumulator.
    */
   merge(part: PartialAggregate, groups: Int32Array): void {
     const steps = this.#steps
@@ -615,7 +618,7 @@ function resetsOf(histogram: Histogram): { resetSeen: boolean; notResetSeen: boo
   }
 }
 
-/** A sum multiplied by a factor or, unless `divisor` is 0, divided by that instead, which is rounded differently. */
+/** Divides a sum by `divisor`. If `divisor` is 0, multiplies it by `factor` instead. The two round differently. */
 function scaled(sum: HistogramSum, factor: number, divisor: number): HistogramSum {
   const each = (histogram: Histogram): Histogram =>
     divisor === 0 ? multiply(histogram, factor) : divide(histogram, divisor)

@@ -7,7 +7,7 @@ import { formatFloatE, formatFloatG } from '../core/model/number-text.ts'
 import type { Span } from './ast.ts'
 import { printPosition } from './parse/parse.ts'
 
-/** `internal` is never shown. It travels with the others, from the shards to the result. */
+/** An `internal` annotation is never shown. It is a flag that travels with the others, from shards to the result. */
 type Level = 'warning' | 'info' | 'internal'
 
 /** Fields that are merged over all occurrences and printed with the text. */
@@ -60,7 +60,7 @@ export class Annotations {
   }
 
   /**
-   * Notes that a step might have another result in a query with another range, because of what the data has shown
+   * Notes that, with this data, the same step might have a different result in a query with another time range
    * (plan/range-dependence.ts).
    */
   dependsOnRange(span: Span): void {

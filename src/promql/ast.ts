@@ -21,9 +21,9 @@ export type StringLiteral = Readonly<{ kind: 'string'; span: Span; value: string
 export type AtModifier = Readonly<{ kind: 'time'; timeMs: number } | { kind: 'start' } | { kind: 'end' }>
 
 /**
- * A duration in a range, step or offset. A `constant` at the top can be used as it is: `ms`, a whole number.
- * Other expressions are evaluated in seconds once the query's step and range are known.
- * A constant in them counts as `seconds`, because `[5m * 2]` means two times.
+ * A duration in a range, step or offset. If the whole duration is one `constant`, its value is `ms`, a whole number.
+ * Other expressions are evaluated once the query's step and range are known. They compute with each constant's
+ * `seconds`, so that the 2 in `[5m * 2]` is the factor 2.
  */
 export type DurationExpr =
   | Readonly<{

@@ -16,7 +16,7 @@ export type BudgetOptions = Readonly<{
    */
   seriesMax?: number
   samplesReadMax?: number
-  /** Where the query reserves its memory; undefined: it is not limited. */
+  /** Where the query reserves its memory; undefined if its memory is not limited. */
   memory?: MemoryAccount
   /** The query ends with a timeout at this time. Needs `nowMs`. */
   deadlineMs?: number
@@ -24,7 +24,7 @@ export type BudgetOptions = Readonly<{
   /** Called every few milliseconds of work. May read a SharedArrayBuffer, for example. */
   isCanceled?: () => boolean
   /**
-   * Called just as often, and may do other work.
+   * Called as often as `isCanceled`, and may do other work.
    * Returns true if the time slice has ended; the query then pauses as soon as it can (`takePause`).
    */
   pause?: () => boolean

@@ -33,7 +33,10 @@ export function valueType(expr: Expr): ValueType {
   }
 }
 
-/** The planner asks for the type of each operator in a chain, and each type depends on all operators before it. */
+/**
+ * Caches the types of binary expressions. The planner asks for the type of each operator in a chain, and each depends
+ * on all operators before it, which would take quadratic time.
+ */
 const binaryTypes = new WeakMap<Binary, ValueType>()
 
 /** A type as it is called in the documentation: `instant vector`, `range vector`, `scalar`, `string`. */

@@ -8,8 +8,8 @@ export type DurationContext = Readonly<{ stepMs: number; rangeMs: number }>
 
 /**
  * @param allowNegative true for offsets; ranges and steps must be above zero.
- * @returns whole milliseconds, rounded down to zero; and a problem in Prometheus' words with its position in front, or
- * null.
+ * @returns `ms`: whole milliseconds, rounded towards zero. `problem`: an error text in Prometheus' words, which begins
+ * with the position; null if the duration is valid.
  * @see prometheus/promql/durations.go
  */
 export function durationValue(

@@ -1,6 +1,6 @@
 // The PromQL engine.
 //
-//   text ─parse─▶ syntax tree ─plan─▶ plan ──leaves──▶ runLeaf next to the data, one per shard ──results──▶ Evaluation ─▶ QueryResult
+//   text ─parse─▶ syntax tree ─plan─▶ plan ─leaves─▶ runLeaf on each shard ─results─▶ Evaluation ─▶ QueryResult
 //
 // A plan is a graph of nodes and a list of leaves. Each node has its own evaluation times, because subqueries have
 // theirs. A leaf is a selector with the work that can be done for each of its series next to the data: lookback or a
@@ -63,7 +63,7 @@ export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): Quer
 /**
  * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the
  * number of slices in which the query has to start again.
- * @param narrowing null: all selectors stay as they are.
+ * @param narrowing restricts selectors to the series that the query can use (narrowing.ts); null leaves them unchanged.
  */
 export function* leavesSteps(
   plan: Plan,

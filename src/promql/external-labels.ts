@@ -1,9 +1,10 @@
-// Queries by clients that expect the external labels of this server on its samples, as Thanos' querier shows them.
-// The storage has no such labels, so they are added to the syntax tree before it is planned:
+// Rewrites the queries of clients that expect this server's external labels on its series, as Thanos' querier shows
+// them. The storage has no such labels, so the syntax tree is changed before it is planned. With `cluster="eu"`:
 //
-//   sum by (cluster) (rate(x{cluster="eu"}[5m]))  ─▶  sum by (cluster) (label_replace(rate(x{cluster=~"(?:eu)|"}[5m]), "cluster", "eu", "cluster", ""))
+//      sum by (cluster) (rate(x{cluster="eu"}[5m]))
+//   ─▶ sum by (cluster) (label_replace(rate(x{cluster=~"(?:eu)|"}[5m]), "cluster", "eu", "cluster", ""))
 //
-// A label is added only where something above needs it, because it costs time for each series.
+// A label is added only where the result or an enclosing expression needs it, because that costs time for each series.
 // Series that have the label already, such as those of other servers, keep theirs.
 import { PromhiveError } from '../core/base/errors.ts'
 import { escapeRegex } from '../core/base/escapes.ts'
@@ -14,13 +15,16 @@ import type { Call, Expr, Span, VectorSelector } from './ast.ts'
 import { valueType } from './check.ts'
 
 type Names = ReadonlySet<string>
-/** Matchers can select by all labels. Results have those that are not hidden. */
+/** The external labels. Matchers can select by all of them, but results do not get the `hidden` ones. */
 type External = Readonly<{ values: ReadonlyMap<string, string>; hidden: Names }>
 
-/** Calls that look at labels by themselves, whatever is above them. */
+/** Functions that read labels, so their arguments need all external labels, whatever the enclosing expression needs. */
 const lookingAtLabels = new Set(['label_replace', 'label_join', 'sort_by_label', 'sort_by_label_desc', 'info'])
 
-/** Calls that read the stored sample if their argument is a selector, and the evaluation time otherwise. */
+/**
+ * Functions that read the stored sample only if their argument is a plain selector. So the labels are added around the
+ * call instead of around the selector.
+ */
 const readingTimes = new Set(['timestamp', 'start_timestamp'])
 
 /** @param hidden names of labels that results do not get, such as replica labels. */
@@ -29,7 +33,7 @@ export function withExternalLabels(expr: Expr, labels: Labels, hidden: Names = n
   return shown(expr, new Set(values.keys()), { values, hidden })
 }
 
-/** Matchers for the storage: an absent label stands for the external one. */
+/** Rewrites matchers for the storage, so that a series without an external label matches as if it had that label. */
 export function withoutExternalLabels(matchers: readonly Matcher[], labels: Labels): Matcher[] {
   return storedMatchers(matchers, new Map(labelPairs(labels)))
 }
@@ -39,7 +43,10 @@ export function withDefaults(labels: Labels, external: Labels): Labels {
   return labelsFrom(new Map([...labelPairs(external), ...labelPairs(labels)]))
 }
 
-/** @param needed external labels that what is above looks at. */
+/**
+ * Rewrites an expression.
+ * @param needed the external labels that its result must have.
+ */
 function shown(expr: Expr, needed: Names, external: External): Expr {
   const below = <T extends Expr | null>(one: T, names = needed): T =>
     one === null ? one : (shown(one, names, external) as T)
@@ -57,7 +64,7 @@ function shown(expr: Expr, needed: Names, external: External): Expr {
     case 'unary':
       return { ...expr, expr: below(expr.expr) }
     case 'binary':
-      // how two vectors go together depends on their labels
+      // Vector matching depends on the labels, so two vectors need all of them
       return {
         ...expr,
         left: below(expr.left, expr.matching === null ? needed : all()),
@@ -81,7 +88,7 @@ function shown(expr: Expr, needed: Names, external: External): Expr {
 function shownCall(call: Call, needed: Names, external: External): Expr {
   const { func } = call
   if (func === 'absent' || func === 'absent_over_time') {
-    // the result has the labels that are asked for by `=`
+    // The result of these functions has the labels of the selector's `=` matchers
     const selector = selectorIn(call.args[0])
     const asked = new Set(
       selector?.matchers.filter(({ name, kind }) => kind === '=' && external.values.has(name)).map(({ name }) => name),
@@ -92,23 +99,25 @@ function shownCall(call: Call, needed: Names, external: External): Expr {
   if (readingTimes.has(func) && selectorIn(call.args[0]) !== null)
     return labelled({ ...call, args: call.args.map((arg) => bare(arg, external)) }, needed, external)
   const names = lookingAtLabels.has(func) ? new Set(external.values.keys()) : needed
-  // the second argument of info() chooses labels, not samples
+  // The second argument of info() chooses labels, not samples, so it stays unchanged
   const args = call.args.map((arg, i) => (func === 'info' && i === 1 ? arg : shown(arg, names, external)))
   const readsRange = call.args.some((arg) => selectorIn(arg) !== null && valueType(arg) === 'matrix')
   return readsRange ? labelled({ ...call, args }, names, external) : { ...call, args }
 }
 
-/** The selector that an argument is, if it is nothing more. */
+/** The selector, if the argument is only a vector or range selector, perhaps in parentheses; otherwise null. */
 function selectorIn(arg: Expr | undefined): VectorSelector | null {
   if (arg?.kind === 'paren') return selectorIn(arg.expr)
   return arg?.kind === 'selector' ? arg : arg?.kind === 'matrix' ? arg.selector : null
 }
 
+/** Rewrites only the matchers of a selector, and adds no labels, so that it remains a plain selector. */
 function bare(arg: Expr, external: External): Expr {
   if (arg.kind === 'paren') return { ...arg, expr: bare(arg.expr, external) }
   return arg.kind === 'selector' ? stored(arg, external) : shown(arg, new Set(), external)
 }
 
+/** Wraps an expression in one `label_replace` for each needed label, which sets the label where it is missing. */
 function labelled(expr: Expr, needed: Names, external: External): Expr {
   const { span } = expr
   return [...needed]
@@ -134,11 +143,15 @@ function stored(selector: VectorSelector, external: External): VectorSelector {
 
 function storedMatchers(matchers: readonly Matcher[], external: External['values']): Matcher[] {
   const out = matchers.flatMap((matcher) => storedMatcher(matcher, external.get(matcher.name)))
+  // A selector needs at least one matcher that does not match the empty value
   const isTooWide = out.every((matcher) => compileMatcher(matcher).matches(''))
   return matchers.length > 0 && isTooWide ? [{ name: '__name__', kind: '=~', value: '.+' }, ...out] : out
 }
 
-/** @param own the external label's value; undefined: there is none of that name. */
+/**
+ * Rewrites a matcher so that it treats an absent label like the external label's value.
+ * @param own that value; undefined if no external label has the matcher's name.
+ */
 function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
   if (own === undefined) return [matcher]
   const { name, kind, value } = matcher
@@ -148,7 +161,7 @@ function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
   if (isOwn === isAbsent) return [matcher]
   if (isAbsent) return [matcher, { name, kind: '!=', value: '' }]
   if (!compiled.isNegative) return [{ name, kind: '=~', value: `(?:${kind === '=' ? escapeRegex(value) : value})|` }]
-  // an absent label is excluded, and must not be any more
+  // The negative matcher excludes an absent label, but must now accept it. Keep only its other exclusions
   const excluded = compiled.setMatches?.filter((text) => text !== '').map(escapeRegex) ?? withoutEmpty(name, value)
   return excluded.length === 0 ? [] : [{ name, kind: '!~', value: excluded.join('|') }]
 }

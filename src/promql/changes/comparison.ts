@@ -15,7 +15,7 @@ export type Comparison = Readonly<{
   baselineSteps: number
 }>
 
-/** There are more steps only if the range or the baseline is very short beside the other. */
+/** The usual number of all steps. There are more only if the range or the baseline is much shorter than the other. */
 const usualSteps = 64
 const baselineStepsMin = 8
 

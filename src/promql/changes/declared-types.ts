@@ -1,4 +1,5 @@
-// The types that targets and senders have declared, in a form that is small enough to travel with each leaf.
+// Tells "what changed" which metrics are counters and which are gauges, from the metadata of targets and of remote
+// write senders. The list is compact, because it is sent to the shards with each selector.
 import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
 import { metricTypeLabel, type MetricType } from '../../core/model/metadata.ts'
 
@@ -12,13 +13,16 @@ export type DeclaredTypes = readonly (readonly [metric: string, kind: DeclaredKi
 /** The encoded size of an entry besides its texts. */
 const entryCharacters = 12
 
-/** The series that has the name of a summary is one of its quantiles. The parts of histograms are known by name. */
+/**
+ * The kind of the series that have exactly the metric's name; null if the type does not say. For a summary, these are
+ * its quantiles, which are gauges. The parts of a histogram need no entry, because their suffixes identify them.
+ */
 function kindOf(type: string): DeclaredKind | null {
   if (type === 'counter') return 'counter'
   return type === 'gauge' || type === 'info' || type === 'stateset' || type === 'summary' ? 'gauge' : null
 }
 
-/** Above `charactersMax`, the types that the names also suggest are left out first. */
+/** Builds the list. If it exceeds `charactersMax`, entries are dropped, first those whose name suggests their kind. */
 export function declaredTypesOf(declarations: readonly Declaration[], charactersMax: number): DeclaredTypes {
   const entries: DeclaredTypes[number][] = []
   for (const [metric, all] of Map.groupBy(declarations, (one) => one.metric)) {
@@ -54,7 +58,7 @@ export function kindLookup(types: DeclaredTypes): (labels: Labels) => DeclaredKi
   const byMetric = Map.groupBy(types, ([metric]) => metric)
   return (labels) => {
     const name = metricName(labels)
-    // The parts of a summary also have its type as their label
+    // Other values of the type label say nothing: a summary's `_sum` and `_count` have the same one as its quantiles
     const labelled = labelValue(labels, metricTypeLabel)
     if (labelled === 'counter' || labelled === 'gauge') return labelled
 

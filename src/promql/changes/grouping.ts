@@ -3,7 +3,7 @@
 import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
 import type { Change } from './ranking.ts'
 
-/** If more metrics of a job began or ended, whole targets did. They are then one group. */
+/** If more metrics of a job than this began, or ended, then whole targets did. All their changes form one group. */
 const metricsApartMax = 3
 
 /** Takes changes with the highest score first, and keeps that order among the groups and within them. */

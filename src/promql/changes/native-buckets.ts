@@ -6,7 +6,10 @@ import type { Histogram } from '../../core/model/histogram.ts'
 const boundsMax = 16
 const buckets = new BucketList()
 
-/** The highest bounds above which there are observations, ascending. Those of exponential buckets are powers of two. */
+/**
+ * Chooses the bounds of the classic buckets, in ascending order: the highest lower bounds of non-empty native buckets.
+ * Exponential bounds are rounded down to powers of two.
+ */
 export function upperBoundsOf(histogram: Histogram): number[] {
   const bounds = new Set<number>()
   buckets.fill(histogram)

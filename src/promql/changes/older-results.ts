@@ -1,4 +1,5 @@
-// Nodes before 0.9 ignore the comparison of a leaf, and return its raw samples. The coordinator makes the profiles.
+// Lets "what changed" work with nodes before 0.9, which return a selector's raw samples instead of profiles
+// (profiles.ts). This file presents those samples as a `SeriesSet`, from which the coordinator makes the profiles.
 // Raw samples have no staleness markers, so a series counts as ended only when it has missed some samples.
 import type { SeriesSet } from '../../core/model/samples.ts'
 import type { RawSeries } from '../leaf/leaf-result.ts'

@@ -1,5 +1,6 @@
-// Reduces series to profiles: their level at each step of a comparison. This runs next to the data, and keeps only what
-// the ranking needs, so memory and traffic grow with the series that have changed and not with those that were read.
+// The part of "what changed" that runs on the shards. It reduces each series to a profile: its level, an average or a
+// rate, at each step of the baseline and the range (comparison.ts). Only the profiles that the ranking needs are kept,
+// so memory and traffic grow with the series that have changed, and not with all that were read.
 //
 // The sum, the count and the buckets of a histogram may be on different shards, and their ratios can change while none
 // of them stands out. So they are kept unless they are constant, and ranking.ts joins them.
@@ -20,11 +21,12 @@ import { baselineLevelsMin, scoreMin, scoreOf } from './score.ts'
 import { fitsDeclaredCounter, isClock, isCounter, mayBeCounter, mayCountRareEvents } from './series-kinds.ts'
 
 /**
- * What the levels are. `sum`, `count` and `bucket` are the rates of a histogram's or summary's parts, under its own
- * name. `events` are values that stand out whatever their score is, because they may count rare events.
+ * What a profile's levels are. `sum`, `count` and `bucket` are the rates of a histogram's or summary's parts; their
+ * metric names lack the suffix. `events` are values that are reported despite a low score, because they may count rare
+ * events.
  */
 export type Measure = 'value' | 'rate' | 'sum' | 'count' | 'bucket' | 'events'
-/** Coordinators before 0.10 send none, and do not know the measures `bucket` and `events`. */
+/** Coordinators before 0.10 send no options, and do not know the measures `bucket` and `events`. */
 export type ProfileOptions = Readonly<{ types: DeclaredTypes; comparesBuckets: boolean }>
 export type Presence = 'began' | 'ended' | 'continued'
 
@@ -38,7 +40,7 @@ export type Profiles = {
   compared: number
 }
 
-/** Without a staleness marker, a series has ended if it lacks this many samples, and at least those of this time. */
+/** A series without a staleness marker has ended once it has missed this many samples, and `missedMsMin` has passed. */
 const missedSamplesMin = 3
 const missedMsMin = 60_000
 /** The squares of larger values would overflow. Some exporters report the largest float for "no limit". */
@@ -91,7 +93,10 @@ class Profiler {
     this.#weights = budget.stepColumn(comparison.steps)
   }
 
-  /** Changes `samples`. @param labelsOf is called only if needed, because decoding labels costs more than the rest. */
+  /**
+   * Profiles one series. Modifies `samples`.
+   * @param labelsOf is called only if needed, because decoding labels costs more than the rest.
+   */
   add(samples: SampleColumns, labelsOf: () => Labels): void {
     const presence = presenceOf(samples, this.#comparison)
     keepFinite(samples)
@@ -124,7 +129,7 @@ class Profiler {
       this.#keep(withLabel(labels, metricNameLabel, name.slice(0, name.lastIndexOf('_'))), part, presence)
     }
 
-    // A supposed part is also judged by itself, because it may be a gauge such as `thread_count`
+    // Also score a `_sum` or `_count` as a series of its own, because it may be a gauge such as `thread_count`
     const isDeclaredCounter = declared === 'counter' && fitsDeclaredCounter(name, samples)
     const isRate = declared === null ? isCounter(name, samples, baselineLength) : isDeclaredCounter
     if (isRate) this.#setRates(samples)
@@ -211,13 +216,13 @@ class Profiler {
   }
 }
 
-/** The last bucket has none. It stands for the count of a histogram that lacks one. */
+/** Whether a series is a classic bucket other than `+Inf`, which can stand in for a histogram's missing `_count`. */
 export function hasFiniteBound(labels: Labels): boolean {
   const bound = labelValue(labels, 'le')
   return bound !== '' && bound !== '+Inf'
 }
 
-/** Null if the series has ended well before the range. */
+/** Whether the series began, ended or continued in the range; null if it has ended well before the range. */
 function presenceOf({ times, bits, length }: SampleColumns, comparison: Comparison): Presence | null {
   const { startMs, endMs, baselineMs, stepMs } = comparison
   const firstMs = times[0]!
@@ -233,7 +238,7 @@ function presenceOf({ times, bits, length }: SampleColumns, comparison: Comparis
   return isStaleAt(bits, length - 1) || endMs - lastMs > silenceMs ? 'ended' : 'continued'
 }
 
-/** Removes staleness markers, NaN, infinities and values that stand for them. */
+/** Removes staleness markers, NaN, infinities, and huge values that stand for infinity. */
 function keepFinite(samples: SampleColumns): void {
   let length = 0
   for (let i = 0; i < samples.length; i++)

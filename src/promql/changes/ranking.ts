@@ -1,4 +1,5 @@
-// Ranks the profiles of all shards: joins the parts of each histogram, scores, and sorts.
+// The part of "what changed" that combines the results of all shards. It joins the parts of each histogram or summary
+// (a family), scores each profile, and sorts the changes. A profile has a series' level at each step (profiles.ts).
 import { keyBytes } from '../../core/base/query-memory/estimate.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import {
@@ -28,21 +29,21 @@ export type Change = Readonly<{
   quantity: Quantity
   presence: Presence
   score: number
-  /** Averages of the levels; null if there are none. */
+  /** The average level in the baseline, and in the range; null if there is no level in that time. */
   before: number | null
   during: number | null
   levels: Float64Array
-  /** That of a `tail`. */
+  /** Only for a `tail`: the bucket bound above which the observations are counted. */
   bound?: number
   /** The earlier values of the labels in which the series differs from one that it has replaced. */
   replaced?: readonly (readonly [name: string, value: string])[]
 }>
 
 type Profile = Readonly<{ labels: Labels; presence: Presence; levels: Float64Array }>
-/** For each measure, by the key of their labels. So a series that several selectors have found is there once. */
+/** Profiles by measure and by the key of their labels, so that a series counts once if several selectors find it. */
 type ProfilesByMeasure = Record<Measure, Map<string, Profile>>
 
-/** The objects of a profile and of its change, and the work of making them. */
+/** For the budget: the memory of a profile and its change, and the work of making them. */
 const bytesPerProfile = 400
 const workPerProfile = 512
 const partLabels = new Set(['quantile', 'le'])
@@ -70,7 +71,7 @@ export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, 
   }
 
   const isCoveredByFamily = (labels: Labels): boolean => {
-    // Nodes before 0.10 judge each bucket by itself
+    // Only nodes before 0.10 send a bucket as a series of its own. Leave it out
     if (hasFiniteBound(labels)) return true
     const key = labelsKey(familyOf(labels))
     if (isHighQuantile(labels)) return listedFamilies.has(key)
@@ -143,7 +144,10 @@ function familyOf(labels: Labels): Labels {
 
 type HistogramParts = Readonly<{ sums: Profile; counts: Profile; buckets: readonly Bucket[] }>
 
-/** The change of the mean or that of the rate of observations, whichever is larger. If neither stands out, the tail. */
+/**
+ * The change of a histogram's mean or of its rate of observations, whichever scores higher. If neither stands out,
+ * the growth of its tail, if there is any.
+ */
 function histogramChange({ sums, counts, buckets }: HistogramParts, comparison: Comparison, budget: Budget): Change {
   const means = budget.stepColumn(comparison.steps)
   for (let k = 0; k < means.length; k++) means[k] = counts.levels[k]! > 0 ? sums.levels[k]! / counts.levels[k]! : NaN

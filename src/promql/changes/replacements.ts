@@ -7,7 +7,7 @@ const scoreOfNewVersion = 10
 const versionLabel = /version|revision|commit/
 const identityLabels = ['__name__', 'job', 'instance', 'namespace', 'pod']
 
-/** Takes and returns changes with the highest score first. */
+/** Merges each such pair of changes into one. Both the argument and the result have the highest score first. */
 export function withReplacements(changes: readonly Change[]): Change[] {
   const candidates = changes.filter(
     ({ presence, quantity, before, during }) =>

@@ -5,8 +5,8 @@
 // it fills a small part of the range, as it does just after an alert has fired. The 5 % keep tiny changes of steady
 // series out, and bound the score: a series that goes from nothing to anything scores 20.
 //
-// A series that stands out only by one step that has passed gets the lowest score. Every busy machine has such spikes,
-// but one of them may be a restart or an OOM kill.
+// A series that stands out only because of one past step gets `scoreMin`, the lowest score that is reported. Every busy
+// machine has such spikes, but one of them may be a restart or an OOM kill.
 //
 // A series is given as its levels: a value or a rate for each step of the comparison, NaN where it has none.
 import type { Comparison } from './comparison.ts'
@@ -21,7 +21,7 @@ const shareOfLargest = 0.05
 
 /**
  * Null if the series has too few levels to be compared.
- * @param unitMin is added to the unit, for a quantity of which a small change means nothing.
+ * @param unitMin is added to the unit in which the distance is measured, so that small absolute changes score low.
  */
 export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparison, unitMin = 0): number | null {
   if (countOf(levels, 0, baselineSteps) < baselineLevelsMin || countOf(levels, baselineSteps, steps) === 0) return null
@@ -41,7 +41,10 @@ export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparis
   return withoutOutlier < scoreMin ? Math.min(score, scoreMin) : score
 }
 
-/** The largest squared distance from `from` on. The last level is no outlier, because its change may go on. */
+/**
+ * The largest squared distance of a level from `center`, among the steps from `from` on. Returns 0 if the last level is
+ * the farthest: it is no outlier, because its change may continue.
+ */
 function outlierSquare(center: number, levels: Float64Array, from: number): number {
   let largest = 0
   let previous = 0

@@ -1,12 +1,12 @@
-// Tells counters and clocks from gauges by their names and samples. That is needed where no type is declared: for
-// series of the past, many written ones, and counters such as those of `node_vmstat`.
+// Guesses from its name and samples whether a series is a counter, a clock or a gauge. That is needed where no type is
+// declared: for series that have ended, many that arrive by remote write, and untyped counters such as `node_vmstat_*`.
 //
 // All functions take samples without staleness markers and other values that are not finite.
 import type { SampleColumns } from '../../core/model/samples.ts'
 
 /** Without a counter's name, a series must have risen this often in the baseline to be taken for a counter. */
 const risesMin = 3
-/** And it may fall only once, to less than this share, as the counters of a machine do when it reboots. */
+/** Such a series may also fall only once, to less than this share of its value, as a counter does at a reboot. */
 const shareAfterResetMax = 0.01
 /** September 2001, in seconds. */
 const timestampMin = 1e9
@@ -16,7 +16,7 @@ const hasCounterName = (name: string): boolean => name.endsWith('_total') || nam
 /** @param baselineLength the number of samples in the baseline. */
 export function isCounter(name: string, samples: SampleColumns, baselineLength: number): boolean {
   if (hasCounterName(name)) return mayBeCounter(samples)
-  // Memory and files often only grow
+  // The size of memory or of a file is a gauge, even if it only grows
   if (name.endsWith('_bytes')) return false
 
   const { values, length } = samples
@@ -70,7 +70,8 @@ export function isClock(
   if (mayBeTimestamp && /timestamp|_m?time(_seconds|_ms)?$|_created$|_expir|_last_.*_seconds$/.test(name)) return true
   if (name.includes('uptime')) return true
 
-  // An idle CPU also counts one second per second. And a lag that begins or ceases to do so has changed
+  // Any other clock changes by one per second. Counters are excluded, because the time of an idle CPU does that too. It
+  // must hold in both the baseline and the range: a lag that starts or stops growing at that rate is a real change
   if (isDeclaredCounter || hasCounterName(name) || length < 2) return false
   return followsTime(samples, 0, baselineLength) && followsTime(samples, baselineLength, length)
 }

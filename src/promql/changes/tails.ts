@@ -8,11 +8,17 @@ export type Bucket = Readonly<{ bound: number; levels: Float64Array }>
 /** `levels` are the shares of the observations above the bound. */
 export type Tail = Readonly<{ bound: number; levels: Float64Array; score: number }>
 
-/** Larger shares are no tail. If most observations cross a bound, the mean shows whether they have moved far. */
+/**
+ * The largest shares above a bound that still count as a tail, in the baseline and in the range. If most observations
+ * cross a bound, the mean shows whether they have moved far.
+ */
 const sharesMax = { before: 0.1, during: 0.5 }
 /** Is added to the unit of the score, so that a share must rise by about one percentage point to stand out. */
 const shareUnit = 0.003
-/** A few slow requests of a quiet service are chance. The excess must be this many, and this many deviations. */
+/**
+ * The least number of extra observations above the bound: as a count, and in standard deviations of the expected count.
+ * A few slow requests of a quiet service may be chance.
+ */
 const excessMin = { observations: 10, deviations: 4 }
 
 /**
@@ -21,7 +27,7 @@ const excessMin = { observations: 10, deviations: 4 }
  */
 export function grownTail(buckets: readonly Bucket[], counts: Float64Array, comparison: Comparison): Tail | null {
   let best: Tail | null = null
-  // Of bounds with the same share, the highest says most
+  // Begin with the highest bound, so that it wins among equal scores: it is the most informative
   for (const bucket of buckets.toSorted((a, b) => b.bound - a.bound)) {
     if (!hasGrown(bucket.levels, counts, comparison)) continue
     const levels = counts.map((count, k) => (count > 0 ? Math.max(0, 1 - bucket.levels[k]! / count) : NaN))
@@ -42,7 +48,7 @@ function hasGrown(below: Float64Array, counts: Float64Array, comparison: Compari
   return excess >= Math.max(excessMin.observations, excessMin.deviations * Math.sqrt(before * observations))
 }
 
-/** The share in the steps [from, to) that have both rates; NaN without observations. */
+/** The share of observations above the bound, in the steps [from, to) that have both rates; NaN if there are none. */
 function shareAbove(below: Float64Array, counts: Float64Array, from: number, to: number): number {
   let above = 0
   let all = 0

@@ -22,7 +22,7 @@ export type DiskRoomDependencies = Readonly<{
   disk: Disk
   clock: Clock
   dataDirectory: string
-  /** The retention's size limit; 0: none. */
+  /** The retention's size limit; 0 if there is none. */
   limitBytes: () => number
   imports: Pick<BlockImports, 'pendingSizes'>
 }>

@@ -1,5 +1,8 @@
-// Retention rules act only while all members of a hive have the same ones. Each node states a digest of its rules in
-// the table. So a node that is down counts with the rules that it had, and holds up only a change of them.
+// Checks that all members of a hive have the same retention rules, because rules may delete samples only then. Each
+// node publishes a digest of its rules in the table, where the digest stays while the node is down. So a node that is
+// down blocks a change of the rules, but not their continued use.
+//
+// New rules are `isInForce` once their delay has passed. `RuleAgreement` documents the methods.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { ClusterNode, StatedRules } from '../../../protocols/bus/cluster-table.ts'
 import { upgradeForRetentionRules } from '../../../protocols/bus/older-members.ts'
@@ -12,7 +15,7 @@ const digestLength = 16
 
 export class TableRuleAgreement implements RuleAgreement {
   readonly #membership: Membership
-  /** Undefined without rules. */
+  /** What this node has published about its rules; undefined if it has none. */
   #own: StatedRules | undefined
 
   constructor(membership: Membership) {
@@ -41,7 +44,7 @@ export class TableRuleAgreement implements RuleAgreement {
 
   isInForce(): boolean {
     const membership = this.#membership
-    // The entry of a dead node may be months old, and the others may have had other rules since
+    // Only live nodes count: a dead node's entry may be months old, and the hive may have had other rules since
     return currentNodes(membership.table)
       .filter(({ number }) => number !== membership.number && membership.isAlive(number))
       .some(({ retentionRules: stated }) => stated?.isInForce === true && stated.digest === this.#own?.digest)

@@ -4,7 +4,7 @@ import { every, type Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 
 const probeEveryMs = 2_000
-/** How long a measurement says something about the disk. */
+/** How long a finished measurement is reported. */
 const validMs = 2 * probeEveryMs
 
 /** Times one operation at a time. */
@@ -39,8 +39,8 @@ export class SyncTimer {
   }
 
   /**
-   * Keeps timing syncs of a directory, until the returned function is called. Errors are left for those who write there
-   * to report.
+   * Keeps timing syncs of a directory, until the returned function is called. Errors are ignored, because the code that
+   * writes to the directory reports them.
    */
   probe(disk: Disk, directory: string): () => void {
     return every(this.#clock, probeEveryMs, () => {

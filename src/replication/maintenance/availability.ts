@@ -171,7 +171,7 @@ export class Availability {
     for (const status of this.#deps.replicas.status()) {
       const before = this.#best.get(status.shard) ?? { bytesFetched: 0, behind: Infinity }
       const bytesFetched = Math.max(before.bytesFetched, status.bytesFetched)
-      // A replica that is not open yet also reports 0
+      // Ignore `behind` if it is 0, because a replica that is not open yet also reports 0
       const behind = Math.min(before.behind, status.behind || Infinity)
       if (bytesFetched > before.bytesFetched || behind < before.behind) this.#lastMs.progress = nowMs
       this.#best.set(status.shard, { bytesFetched, behind })

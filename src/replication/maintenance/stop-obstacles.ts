@@ -1,5 +1,5 @@
 // Decides whether a hive can do without one of its nodes for a while (`promhive cluster ok-to-stop`). Beyond
-// what the hive would lack without the node (node-losses.ts), it checks NATS and the samples that are on their way.
+// what the hive would lack without the node (node-losses.ts), it checks NATS, and samples that are not replicated yet.
 import type { Generation } from '../../../protocols/bus/nats-generation.ts'
 import type { ClusterNodeStatus, ClusterStatus, StopCheck } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes, hasLeft, otherNodes } from '../../../protocols/http/node-states.ts'
@@ -15,11 +15,11 @@ export type NodeReport = ReplicaReport &
 
 export type StopFacts = Readonly<{
   status: ClusterStatus
-  /** Only of the nodes that respond. */
+  /** By node. Nodes that do not respond have no entry. */
   reports: ReadonlyMap<NodeId, NodeReport>
   /** The NATS servers that are missing or behind; null if a stream has no leader. */
   laggingServers: readonly string[] | null
-  /** Empty if NATS is external. */
+  /** The NATS servers that the hive runs itself; empty if NATS is external. */
   managedServers: Generation['servers']
 }>
 

@@ -1,4 +1,4 @@
-// A cheap query that shows whether replicas could answer any other one completely.
+// A cheap query that shows whether replicas have all samples, so that they could answer any query completely.
 import type { SelectRequest } from '../../storage/shards/shared/operations.ts'
 
 /** Selects no series, but covers all times, so that a replica with any loss refuses it. */

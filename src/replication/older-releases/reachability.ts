@@ -4,7 +4,7 @@ import type { Reachability } from '../../../protocols/bus/peer-responses.ts'
 /** A node reaches a restarted one once the DNS cache of Kubernetes has expired. */
 const dnsCacheMs = 30_000
 
-/** The report that stands in for an empty response. */
+/** Replaces such an empty response: assumes that the older node reaches this one from `dnsCacheMs` after its start. */
 export function assumedReachability(sinceStartMs: number): Reachability {
   return { isReached: sinceStartMs >= dnsCacheMs, isAvailable: true }
 }

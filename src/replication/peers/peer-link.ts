@@ -2,9 +2,9 @@
 //
 // A request that times out closes its connection, and its retry opens another. A busy node accepts only a few
 // connections a second, so its queue would fill with abandoned ones, until neither clients nor probes get through.
-// Therefore only a few requests may be unconfirmed. A request is confirmed by its response, or by the response to a
-// later ping. A plain limit on concurrency would not count abandoned connections, and would let long queries block
-// short requests.
+// Therefore only a few requests may be unconfirmed, that is, possibly still in that queue. A request is confirmed by
+// its response, or by the response to a later ping. A plain limit on concurrency would not count abandoned connections,
+// and would let long queries block short requests.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Clock } from '../../core/ports/clock.ts'

@@ -150,7 +150,7 @@ export class Peers {
     return link
   }
 
-  /** 0 if the node responds with an error, as it does while it starts. */
+  /** Pings a node, and returns its uptime in milliseconds; 0 if it responds with an error, as while it starts. */
   async requestUptime(node: NodeId): Promise<number> {
     const peer = nodeOf(this.#membership.table, node)
     if (peer === undefined) throw new PromhiveError('UNAVAILABLE', 'the hive does not know it')

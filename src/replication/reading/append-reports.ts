@@ -130,13 +130,14 @@ export class AppendReports {
     const endMs = clock.monotonicMs()
     if (report !== null) this.#latest = { report, requestedMs: startMs, arrivedMs: endMs }
 
-    // One lost request says nothing about a node that has responded to others meanwhile. A quick failure, such as a
-    // refused connection, has delayed nobody, so the next query may try again.
+    // Even if this request has failed, the node stays responsive in two cases. It has responded to another request
+    // meanwhile. Or the failure was quick, like a refused connection, so that trying again delays no query.
     const latest = this.#latest
     const hasResponded = latest !== null && latest.arrivedMs >= startMs
     this.#state = hasResponded || endMs - startMs <= shortWaitMs ? 'responsive' : 'unresponsive'
 
-    // A report that was requested later is as good, because it hides no append that was finished before this request
+    // Return this request's report, or one that was requested later. Neither hides an append that was finished before
+    // this request began
     return latest !== null && latest.requestedMs >= startMs ? latest.report : null
   }
 

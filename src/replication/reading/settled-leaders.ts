@@ -47,7 +47,7 @@ export class SettledLeaders {
     )
   }
 
-  /** Whether the nodes that vouch for a read index certainly lead these shards. */
+  /** Whether a read index is of the current table, and names the settled leader of each of these shards. */
   isValidIndex(index: ReadIndex | undefined, shards: readonly ShardId[]): boolean {
     return (
       index?.revision === this.#membership.table.revision &&

@@ -3,14 +3,18 @@
 // A node acknowledges a write once it is durable, in NATS or in its own spool, and waits only some seconds for the
 // replicas. If these are slow or out of reach, the write is *unapplied*. Each node names its newest unapplied records:
 //
-//   the node                    its records are known from   a replica that lacks one
-//   is this one                 its writers                  refuses the read. The query tries the other replicas, and
-//   has responded in time       its report to the query      warns if they all refuse
-//   only sends heartbeats       the last of these
-//   is down or partitioned      nothing
+//   if the node                 the query learns of its records from
+//   is this one                 the local writers
+//   has responded in time       the node's report to the query
+//   only sends heartbeats       the node's last heartbeat
+//   is down or partitioned      nowhere
 //
-// In the last two cases, records may be unknown. The response then names the node, if that is known to receive writes.
-// This is an info and no warning: a dead node looks the same, and would make all responses partial for days.
+// A replica that lacks one of the records refuses the read. The query tries the other replicas, and warns if they all
+// refuse.
+//
+// In the last two rows, the query may not know of all records. Its response then names the node, if the node is known
+// to receive writes. This is an info, not a warning, because a dead node looks the same, and a warning would mark all
+// responses as partial for days.
 //
 // Rules do not use any of this, because a slow node must not stop their alerts. They wait briefly (unacked-wait.ts).
 import type { Membership } from '../../../actors/membership/membership.ts'

@@ -194,7 +194,8 @@ export class BlockImports {
   #noteState(node: NodeId, state: ImportState): void {
     const own = this.#deps.membership.number
     const ownBlocks = node === own ? state.blocks : (this.#states.get(own)?.blocks ?? [])
-    // The states that are older than a new block come first
+    // Check for repeated imports twice. A new local block must first be compared with the states from before it was
+    // found, and only then with the new state (repeated-imports.ts)
     this.#repeats.check(ownBlocks, this.#states)
     this.#states.set(node, state)
     this.#repeats.check(ownBlocks, this.#states)
@@ -228,7 +229,8 @@ export class BlockImports {
     const others = this.#others
     const states = await this.#exchangeWith(others, state)
     this.#repeats.endChecks([membership.number, ...others])
-    // Nothing may be removed before the repeats are safe, so the next poll does the rest
+    // A block that is imported a second time needs a new key first, or it would be removed below as already imported.
+    // The next poll does the remaining steps
     if (this.#repeats.repeats.length > 0) return this.#importAgain(this.#repeats.repeats)
 
     // A member that is down may return with a replica that has not imported a block, or with the block itself.

@@ -27,7 +27,7 @@ import { printSpan } from '../../storage/shards/shared/losses.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 
-/** As in a block's meta.json, which omits zeros. */
+/** The content of a block's meta.json, whose `stats` omit the counts that are zero. */
 type WrittenMeta = LocalBlock & Readonly<{ stats: Partial<BlockMeta['stats']>; promhive?: BlockShard }>
 type StoredBlock = WrittenMeta & Readonly<{ shard: BlockShard | null }>
 
@@ -36,7 +36,7 @@ export type BucketRepairDependencies = Readonly<{
   client: Pick<HistoryClient, 'call'>
   state: HistoryState
   status: () => HistoryStatus
-  /** Selects the blocks whose samples are all in the bucket. */
+  /** Selects the local blocks whose samples are all in the bucket. */
   selectUploaded: (blocks: readonly StoredBlock[]) => StoredBlock[]
   /** Fetches the deletions that other nodes know; null on a single server. */
   pullDeletions: (() => Promise<void>) | null

@@ -68,7 +68,7 @@ export class ImportRoom {
     this.#deps = deps
   }
 
-  /** The rest of the wait, as of the last call of `mustWait`. */
+  /** How much longer the imports wait, as of the last call of `mustWait`; Infinity if the wait has no deadline. */
   get waitMs(): number {
     return this.#waitMs
   }
@@ -108,7 +108,7 @@ export class ImportRoom {
     const isWaiting = isOn() && waitMsOf(fit) > 0
     if (!isWaiting) this.#hasWarned = false
 
-    // While replicas move, the room is not known yet
+    // Do not warn while replicas move, because the room is not known yet
     if (isWaiting && !this.#hasWarned && !this.#areReplicasMoving) {
       this.#hasWarned = true
       logger.warn(
@@ -182,7 +182,8 @@ export class ImportRoom {
   #addedBy({ id, shard }: Loss): AddedSize {
     const { length: shards } = this.#deps.membership.table.rows
     const { bytes, sizes } = this.#deps.blockOf(id)
-    // Undefined: the block's node does not measure sizes. Null, or another number of shards: it is still measuring.
+    // `sizes` is undefined if the block's node does not measure. While the node is still measuring, `sizes` is null, or
+    // is for another number of shards.
     if (sizes === undefined) return { kind: 'estimated', bytes: bytes / modulusOf(shard, shards) }
     if (sizes?.shards !== shards) return { kind: 'bound', bytes }
     return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }

@@ -18,7 +18,7 @@ import { isGap, printLoss, printSpan } from '../../storage/shards/shared/losses.
 import type { BlockImports } from './block-imports.ts'
 import type { BlockOrigins } from './block-origins.ts'
 
-/** A node repeats its report for as long as it has losses. */
+/** A report expires after this time. A node repeats its report for as long as it has losses. */
 const validMs = 3 * pollEveryMs
 
 export class LossReports {
@@ -75,7 +75,7 @@ export class LossReports {
   }
 }
 
-/** Leaves out the replicas that are not in-sync, because a copy will replace them. */
+/** A warning about this node's gaps. Leaves out the replicas that are not in-sync, because they will be replaced. */
 function describeGaps({ table, number }: Membership, { all }: KnownLosses): string[] {
   const gaps = all.filter((loss) => isGap(loss) && table.rows[loss.shard]?.ready.includes(number))
   if (gaps.length === 0) return []

@@ -1,16 +1,20 @@
 // Detects that a foreign block is imported a second time, for example to undo a deletion. Replicas remember the key of
 // an imported block for a while, so they would skip the new copy, and its node would remove it unread.
 //
-// A new copy is a repeat if a replica had imported its key before it could know of this copy. So for each node, only
-// one state counts: the last one before the copy was found or, after a restart, the first one.
+// A new copy is a repeat if some replica had already imported its key before that replica could know of the copy. So
+// only one `ImportState` of each node is checked: the last that arrived before the copy was found or, after a restart
+// of this node, the first that arrives.
 import type { ForeignBlock, ImportState } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId } from '../../core/model/ids.ts'
 
-/** `decided`: the copy is no repeat, or is being imported under a new key. */
+/**
+ * The check of one copy. `open`: no node so far has imported its key. `repeat`: the copy needs a new key. `decided`: it
+ * is no repeat, or is being imported under a new key.
+ */
 type Check = {
   verdict: 'open' | 'repeat' | 'decided'
   readonly checkedNodes: Set<NodeId>
-  /** Tells the copy from an earlier one with the same ULID. */
+  /** Distinguishes the copy from an earlier one with the same ULID. */
   readonly arrivedMs: number | undefined
 }
 
@@ -37,7 +41,10 @@ export class RepeatedImports {
     }
   }
 
-  /** Ends the checks that cover these nodes. A node that joins later may copy a replica that has imported the copy. */
+  /**
+   * Ends each open check that has seen the states of all members. A node that joins later must not be checked: it may
+   * download a replica that has imported this very copy, which would look like a repeat.
+   */
   endChecks(members: readonly NodeId[]): void {
     for (const check of this.#checks.values())
       if (check.verdict === 'open' && members.every((node) => check.checkedNodes.has(node))) check.verdict = 'decided'

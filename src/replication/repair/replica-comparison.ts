@@ -5,7 +5,8 @@
 // A loss is a time range in which a replica may lack samples. A replica's `settled` range is the time whose samples are
 // all in blocks: after what retention has removed, and before the head.
 //
-// Retention rules reach replicas at different moments. So both leave out what the local one may have removed by them.
+// Replicas apply retention rules at different moments. So both counts leave out the samples that the local replica may
+// have removed because of these rules: those before its `cutoffs`.
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { nodeSupports } from '../../../protocols/bus/older-members.ts'
@@ -57,7 +58,7 @@ export class ReplicaComparison {
     const { number } = this.#deps.membership
     const before = await this.summary(shard, number)
     const cutoffs = this.#cutoffsOf(before)
-    // An older release would count the expired samples too
+    // An older release ignores cutoffs and would count expired samples, so compare only later ranges with it
     const knowsRules = nodeSupports(this.#deps.membership.table, node, 'retentionRules')
     const found = differences(before, await this.summary(shard, node), cutoffs).filter(
       ({ startMs }) => knowsRules || startMs >= latestCutoffMs(cutoffs),
@@ -92,7 +93,10 @@ export class ReplicaComparison {
     }
   }
 
-  /** Once no member has rules any more, a replica gets back what another one still has. */
+  /**
+   * The cutoffs that counts must respect. None once no member has retention rules any more, so that a repair restores
+   * the samples that another replica still has.
+   */
   #cutoffsOf({ cutoffs = [] }: ReplicaSummary): Cutoffs {
     const hasRules = currentNodes(this.#deps.membership.table).some((node) => node.retentionRules !== undefined)
     return hasRules ? cutoffs : []
@@ -145,6 +149,7 @@ function differences(own: ReplicaSummary, other: ReplicaSummary, cutoffs: Cutoff
     })
 }
 
+/** Describes the cutoffs that affect a time range, as a string that is easy to compare. */
 function keyIn({ startMs, endMs }: TimeSpan, cutoffs: Cutoffs): string {
   return cutoffsKey(cutoffs, startMs, endMs + 1)
 }

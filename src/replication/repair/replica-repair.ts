@@ -1,7 +1,8 @@
 // Keeps this node's in-sync replicas complete (docs/internals/repair.md). For each replica, the steps that are due run
 // in this order:
 //
-//   scrub ─▶ fetch the samples of each loss from another node ─▶ compare with the other replicas ─▶ list it as verified in the table
+//   scrub ─▶ fetch the samples of each loss from another node ─▶ compare with the other replicas
+//         ─▶ list the replica as verified in the table
 //
 // A scrub checks all checksums. A loss is a time range in which a replica may lack samples: through damage, through
 // missed records (a gap), or because it has yet to import them from a foreign block, which has series of all shards.

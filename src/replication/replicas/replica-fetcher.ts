@@ -41,7 +41,10 @@ type Download = Readonly<{ from: NodeId; transferId: string; staging: string }>
 type OfferedBlock = Readonly<{
   name: string
   files: readonly CopiedFile[]
-  /** The intact block of this name on this node. A foreign one belongs to all shards, so it may be here already. */
+  /**
+   * Whether this node already has an intact block of this name: one of the shard's old replica, or a foreign block,
+   * which belongs to all shards.
+   */
   local: 'none' | 'ofOldReplica' | 'foreign'
 }>
 
@@ -106,7 +109,7 @@ export class ReplicaFetcher {
       for (const file of files) await this.#fetchFile(download, file, progress)
       await this.#fetchForeignDeletions(download, offered)
 
-      // A block that lacks the hive's identity would be taken for those of another Promhive
+      // A block that lacks the hive's identity would be mistaken for a block of another Promhive
       claimBlocks(disk, `${staging}/blocks`, hive)
 
       await this.#installer.install(shard, staging, manifest, dropOld, reusesBlocks)

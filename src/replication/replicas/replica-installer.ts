@@ -1,5 +1,6 @@
 // Moves a downloaded replica from its staging directory (replica-fetcher.ts) into the data directory, in place of this
-// node's old replica of the shard. Where the new replica has a loss, the blocks of the old one are kept.
+// node's old replica of the shard. Where the new replica has a loss, a time range in which it may lack samples, the
+// blocks of the old replica are kept.
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
@@ -21,7 +22,7 @@ export class ReplicaInstaller {
 
   /**
    * Replaces the old replica by the staged one.
-   * @param manifest that of the staged replica; null if its source has sent none.
+   * @param manifest the staged replica's list of blocks and losses; null if its source has sent none.
    * @param dropOld drops the old replica, but leaves its blocks.
    * @param reusesBlocks whether blocks of the old replica may join the new one.
    */

@@ -35,8 +35,8 @@ export function mayDelete(
 }
 
 /**
- * Whether the planner is still moving replicas to this node, as it does after an absence. The node then keeps those
- * that others have replaced, so that it need not download them again.
+ * Whether the planner is still moving replicas to this node, as it does after an absence. The node then keeps the
+ * replicas that the table no longer lists for it, so that it need not download them again.
  */
 export function mayBeHandedBack(membership: Membership): boolean {
   const { table, number } = membership

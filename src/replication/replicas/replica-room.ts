@@ -28,7 +28,7 @@ const warnEveryMs = 60_000
 export class ReplicaRoom {
   readonly #deps: ReplicaRoomDependencies
   readonly #retry: () => void
-  /** The shards whose refusal stands until their retry. */
+  /** The shards that were just refused. They are not checked again until `retry` is called. */
   readonly #refused = new Set<ShardId>()
   #warnedMs = -Infinity
 

@@ -51,7 +51,7 @@ function isLogLost(thrown: unknown, next: Offset): boolean {
 
 /** Presents one shard to remote write as a single-shard log. `RetainedLog` documents the public members. */
 export class SentLog implements RetainedLog {
-  /** A restart of this node does not end the refs in the log, because other nodes write to it too. */
+  /** The series refs in the log stay valid when this node restarts, because other nodes write to the log too. */
   readonly endsAtOpen = [Infinity]
   /** Only for a metric. A stream in NATS has no segment files. */
   readonly segment = 0

@@ -3,7 +3,8 @@
 // and keep bases, so that they can resume wherever the sender stops. A base is a snapshot of the mapping from series
 // refs to labels at one offset; later records cannot be decoded without a base.
 //
-//   standing by ──is leader, and no other node sends──▶ sending ──no longer leader, or taken over──▶ hands over ──▶ standing by
+//   standing by ──this node leads the shard, and no other node sends──▶ sending
+//   sending ──this node no longer leads, or another has taken over──▶ handing over ──▶ standing by
 //
 // A shard's first log starts at offset 1. A later log, which replaces one that NATS has lost or belongs to the child of
 // a split, starts at a much higher offset. So the first offset, `logStart`, also identifies a log.
@@ -293,7 +294,8 @@ export class ShardSender {
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
 
-    // Undefined in the first attempt. A later one must not skip the records that have arrived in between
+    // If an earlier attempt to take over has failed, new endpoints must not skip the records that have arrived since.
+    // The value is undefined in the first attempt
     const startOfFirstAttempt = this.#startOfFirstAttempt(logStart)
     this.#firstAttempt ??= { logStart, end: log.end(shard) }
 

@@ -1,5 +1,6 @@
 // Finds targets of two machines that write the same series. That happens if one template gives each machine a target
-// with its own name in `__promhive_node__`, and no other label tells them apart.
+// with that machine's name in `__promhive_node__`, and no other label distinguishes the targets. `__promhive_node__`
+// only selects the node that scrapes a target, and is not stored with its series.
 import { nodeNamed } from '../../../cluster/placement/local-targets.ts'
 import { nodeLabelName, type WorkItem } from '../../../cluster/placement/work-item.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
@@ -14,7 +15,11 @@ export function ownLabelledTargets({ discovered, membership }: NodeSetup): WorkI
   )
 }
 
-/** Null if there is no collision. @param hashes of the labels of the other node's labelled targets. */
+/**
+ * A warning about this node's targets that have the same labels as targets of `otherNode`; null if there are none.
+ * @param own the result of `ownLabelledTargets`.
+ * @param hashes the `labelsHash` of each target that `ownLabelledTargets` has returned on the other node.
+ */
 export function collisionWarning(
   own: readonly WorkItem[],
   otherNode: string,

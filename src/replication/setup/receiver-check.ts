@@ -1,5 +1,9 @@
-// Tests whether this node can connect to the servers that get its notifications, alerts and samples. It takes the route
-// of the real requests, and sends these servers nothing.
+// Tests whether this node can connect to the servers that get its notifications, alerts and samples. A test only opens
+// a connection, and sends the server nothing.
+//
+// A route is a server's address together with the proxy settings that real requests use. It is `open` if the test
+// connects, and `closed` otherwise. A route depends on the machine if it leads to a loopback address, or takes its
+// proxy from environment variables.
 //
 // Only the routes that depend on the machine are tested regularly. All routes are tested when an operator asks whether
 // another node can be stopped, and when a delivery of this node begins to fail. A closed route is tested until it
@@ -18,18 +22,22 @@ export type ReceiverCheckDependencies = Readonly<{
   /** The routes in use, perhaps with duplicates. */
   routes: () => readonly ServerRoute[]
   failures: () => readonly OwnFailure[]
-  /** Called when a closed route opens, which is taken to be the cause of the failures until then. */
+  /** Clears `failures`. Called when a closed route opens, because that route is assumed to have caused them. */
   endFailures: () => void
   tester: RouteTester
   clock: Clock
 }>
 
-/** For the checks of a machine that joins. */
+/** The most routes that `reachable` tests, and that a joining machine is then asked to check. */
 const routesMax = 64
+/** The most tests that run at the same time. */
 const connectionsMax = 256
-/** A server that has accepted a connection is left alone for this long, because mail servers log each one. */
+/** `poll` does not test an open route again for this long, because mail servers log each connection. */
 const trustedForMs = 300_000
-/** A node that notifies only when others fail may never try again, so its failure must end by itself. */
+/**
+ * A failed delivery is no longer shown after this time. A node that notifies only when other nodes fail may never try
+ * again, so no success would clear its failure.
+ */
 const failureShownForMs = 86_400_000
 
 export class ReceiverCheck {
@@ -73,7 +81,7 @@ export class ReceiverCheck {
     return distinctRoutes(this.#deps.routes()).filter((route) => this.#closed.has(JSON.stringify(route)))
   }
 
-  /** Tests the closed routes, and those for which each machine needs a server on loopback or variables of its own. */
+  /** Tests the closed routes, and those that depend on the machine. Tests all if a delivery has begun to fail. */
   async poll(): Promise<void> {
     const { routes, failures, clock } = this.#deps
     if (failures().some(({ sinceMs }) => sinceMs > (this.#allTestedMs ?? -Infinity))) return this.testAll()
@@ -87,7 +95,7 @@ export class ReceiverCheck {
     await this.#openAmong(distinctRoutes(routes()).filter(isDue))
   }
 
-  /** Callers share a test that is running. */
+  /** Tests all routes. If such a test is already running, waits for that one instead. */
   testAll(): Promise<void> {
     const { routes, clock } = this.#deps
     const startMs = clock.nowMs()

@@ -45,7 +45,7 @@ export class SetupWarnings {
   readonly #deps: SetupDependencies
   /** The latest summary of each node, by its number. */
   readonly #summaries = new Map<number, SetupSummary>()
-  /** From summaries, and from the responses to `testReceivers`. */
+  /** By node: which receivers it cannot reach, from its summary or its response to `testReceivers`. */
   readonly #receiverStatuses = new Map<number, ReceiverStatus>()
   readonly #cleanups: readonly (() => void)[]
   /** When each current difference was first seen, by its key. */
@@ -219,7 +219,10 @@ export class SetupWarnings {
     })
   }
 
-  /** For the receivers that do not depend on the machine. They are not tested regularly, so have no metric. */
+  /**
+   * Warnings about the unreachable receivers that `#missingReceivers` leaves out: those whose route is the same from
+   * every machine. They are not tested regularly, and therefore have no metric.
+   */
   #unreachableWarnings(): string[] {
     return currentNodes(this.#deps.membership.table).flatMap(({ number, name }) =>
       (this.receiverStatusOf(number).unreachableReceivers ?? [])
@@ -235,7 +238,7 @@ export class SetupWarnings {
       const other = this.#summaries.get(number)
       if (other === undefined || !membership.isAlive(number)) return []
 
-      // Targets are compared only between nodes with the same configuration. Others have a warning of their own
+      // Compare targets only if both nodes have the same configuration. A differing one has a warning of its own
       const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
       const jobs = isConfiguredAlike ? differencesOf('jobs', own, other) : []
       return [...differencesOf('flags', own, other), ...jobs].map((difference) => ({ ...difference, node: name }))

@@ -55,7 +55,7 @@ export class SplitWriter {
     const parent = parentOf(child)
     const { hiveLog } = this.#deps
     const copied = hiveLog.writer(parent).passOn(hiveLog.writer(child), beforeSequence)
-    // Null means that there is nothing to copy
+    // `passOn` returns null if there is nothing to copy
     if (copied === null) return
     this.#copying[parent] = (this.#copying[parent] ?? 0) + 1
     void copied.then(() => {

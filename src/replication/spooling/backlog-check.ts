@@ -19,7 +19,7 @@ export function checkBacklog(deps: BacklogCheckDependencies): () => void {
   let isChecking = false
 
   const check = async (): Promise<void> => {
-    // A shard is settled when replicas have applied all its spooled records
+    // Check only the shards with spooled records that replicas have yet to apply
     const shards = [...membership.table.rows.keys()].filter((shard) => !spool.isApplied(shard))
     if (shards.length === 0) return
 

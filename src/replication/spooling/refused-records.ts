@@ -1,12 +1,14 @@
-// Keeps the samples of spooled records that replicas refuse because of their publisher.
+// Saves the samples of spooled records that replicas refuse because the run that wrote them is superseded. Each run of
+// a node has an epoch, and a replica refuses a node's records once it has seen a newer epoch of that node.
 //
-// Six hours after a drained node was last heard of, the hive supersedes its last run (departed-writers.ts). If the node
-// starts after all, replicas refuse the records that this run has left in the spool. Their samples were acknowledged,
-// so they are written as foreign blocks before the spool removes them. The operator decides whether to import these,
-// because the deletions since then have not reached them.
+// Six hours after a drained node was last heard of, the hive supersedes the node's last run with a made-up epoch
+// (departed-writers.ts). If the node starts after all, replicas refuse the records that this run has left in the spool.
+// Their samples were acknowledged, so they are written as foreign blocks before the spool removes the records. The
+// operator decides whether to import the blocks, because later deletions have not been applied to them.
 //
 // Most refusals lose nothing. The spool removes only whole files, so each start resends records that were applied long
-// ago, and a later run of this node has superseded those. Only an epoch that no run of this node had indicates a loss.
+// ago, and that a later run of this node has superseded. Samples are at risk only if the superseding epoch belongs to
+// no real run of this node.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
@@ -37,13 +39,16 @@ export type RefusedRecordsDependencies = Readonly<{
   dataDirectory: string
 }>
 
-/** The records of one block, whose samples are in memory together. */
+/** Limits the size of the records that go into one block, because all their samples are in memory at once. */
 const batchBytesMax = 16 << 20
 const retryEveryMs = 20 * retryMs
 
 export class RefusedRecords {
   readonly #deps: RefusedRecordsDependencies
-  /** By shard: the last superseding epoch. All earlier runs are handled at the first refusal. */
+  /**
+   * By shard: the superseding epoch of the last refusal. Further refusals with that epoch are ignored, because the
+   * first one saves the records of all earlier runs.
+   */
   readonly #epochs = new Map<ShardId, number>()
   #writing = Promise.resolve()
   #isStopped = false
@@ -88,7 +93,10 @@ export class RefusedRecords {
     return `${this.#deps.dataDirectory}/promhive/recovered/spool`
   }
 
-  /** This file exists while samples of a shard have yet to be kept. After a restart, the epochs no longer show that. */
+  /**
+   * A file that exists while refused samples of the shard have yet to be saved. It is needed after a restart, when the
+   * epochs no longer show that.
+   */
   #markerOf(shard: ShardId): string {
     return `${this.#deps.dataDirectory}/promhive/refused-${shard}`
   }
@@ -97,7 +105,10 @@ export class RefusedRecords {
     for (const warning of this.warnings()) this.#deps.logger.warn({}, warning)
   }
 
-  /** Returns false if this node has stopped first. Its next run sends the records again, and so gets here too. */
+  /**
+   * Retries `#keep` until it succeeds. Returns false if this node stops first. The next run then resends the records,
+   * and saves them when they are refused again.
+   */
   async #keepUntilDone(shard: ShardId, from: Offset, epoch: number): Promise<boolean> {
     const { clock, logger } = this.#deps
     for (let loggedError: string | null = null; !this.#isStopped; await clock.sleep(retryEveryMs)) {
@@ -129,12 +140,15 @@ export class RefusedRecords {
     }
     if (blocks > 0) this.#logKept()
 
-    // The records of this run are safe only when they have been resent
+    // If this process is fenced, its own records are refused too, and are safe only once fenced-exit.ts has resent them
     if (membership.fence === null) disk.remove(marker)
     else fenced.then(() => disk.remove(marker)).catch(() => {})
   }
 
-  /** An epoch before the last run's is normally that of an earlier run, unless this node has restarted while away. */
+  /**
+   * Whether departed-writers.ts may have made up this epoch. An epoch up to that of the previous run normally belongs
+   * to a real run, unless this node has restarted while it was drained.
+   */
   async #mayBeEpochOfRelease(epoch: number): Promise<boolean> {
     const { membership } = this.#deps
     if (epoch > membership.previousEpoch || membership.wasDrained) return true
@@ -185,7 +199,10 @@ export class RefusedRecords {
   }
 }
 
-/** The records in a gap have gone straight to NATS, and may have announced series. */
+/**
+ * Whether the publisher wrote no other record between these two. Such a record has gone straight to NATS, and may have
+ * announced series, so the next block must begin with the announcements again.
+ */
 function follows(record: HintedRecord, previous: HintedRecord): boolean {
   const step = appenderSequenceOf(record.sequence) - appenderSequenceOf(previous.sequence)
   return record.publisher === previous.publisher && (step === 0 || step === 1)

@@ -1,4 +1,5 @@
-// Names targets on loopback in warnings, and the command that gives them another machine.
+// Texts for warnings about local targets, those at a loopback address: their names, and the command that assigns them
+// to another machine.
 import type { LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { quote } from '../../core/model/labels.ts'

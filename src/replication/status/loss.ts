@@ -3,10 +3,10 @@
 export type Loss = Readonly<{
   /** Completes "Without these nodes, …". */
   consequence: string
-  /** How `ok-to-stop` words it. */
+  /** The same loss as `promhive cluster ok-to-stop` prints it, such as "no other node reaches the targets". */
   reason: string
   /** What prevents the loss, as a sentence without its full stop. */
   advice: string
-  /** Whether the nodes must keep running because of it. Other losses are only named. */
+  /** Whether the loss forbids stopping the nodes. Otherwise it is only a warning. */
   isObstacle: boolean
 }>

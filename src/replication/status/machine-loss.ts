@@ -53,7 +53,8 @@ function weaknessOf(hive: HiveFacts, domainOf: (node: ClusterNodeStatus) => stri
     if (loss !== undefined) return `Without ${namesOf(nodes)}, ${loss.consequence}`
   }
 
-  // What all nodes lack is no obstacle to a stop, but a hive that cannot page must not be called safe
+  // Also check the hive with all its nodes. A problem that all nodes share, such as an unreachable receiver, forbids no
+  // stop, but a hive that cannot page must not be called safe
   const [present] = lossesWithout({ nodes: [], kind: 'stop' }, hive)
   return present === undefined ? null : `Even with all machines, ${present.consequence}`
 }

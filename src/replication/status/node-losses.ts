@@ -26,6 +26,7 @@ export type HiveFacts = Pick<ClusterStatus, 'nodes' | 'shards' | 'cutOff'> &
     reports?: ReadonlyMap<NodeId, ReplicaReport>
   }>
 
+/** The nodes that the hive is assumed to do without. */
 export type Departure = Readonly<{
   /** Elements of the hive's `nodes`. */
   nodes: Nodes
@@ -86,7 +87,10 @@ function* shardLosses(departure: Departure, remaining: Nodes, hive: HiveFacts): 
   }
 }
 
-/** A drain copies a shard from any node that runs, and waits for one that is down, unless that is drained too. */
+/**
+ * Whether a drain loses a shard, because all its in-sync replicas are on drained nodes that are down. A drain copies
+ * the shard from any running node, and waits for a node that is down but not drained.
+ */
 function isGivenUp(shard: ShardId, drained: Nodes, { shards }: HiveFacts): boolean {
   return shards[shard]!.ready.every((holder) => drained.some(({ name, alive }) => name === holder && !alive))
 }
@@ -126,7 +130,10 @@ function* workLosses(remaining: Nodes): Iterable<Loss> {
     }
 }
 
-/** These are no obstacle: while a new configuration spreads, the first node that has it must be restartable. */
+/**
+ * The targets that only a departing node knows. They do not forbid a stop: while a new configuration spreads, the first
+ * node that has it must be restartable.
+ */
 function* soleTargetLosses({ nodes }: Departure): Iterable<Loss> {
   for (const { name, soleTargets = 0 } of nodes) {
     if (soleTargets === 0) continue
@@ -141,7 +148,10 @@ function* soleTargetLosses({ nodes }: Departure): Iterable<Loss> {
   }
 }
 
-/** These are no obstacle either: the node returns from a stop, and its machine could never be rebooted otherwise. */
+/**
+ * The loopback targets on the machines of the departing nodes. They do not forbid a stop: the node returns afterwards,
+ * and its machine could never be rebooted otherwise.
+ */
 function* localTargetLosses(departure: Departure, hive: HiveFacts): Iterable<Loss> {
   const effect = departure.kind === 'drain' ? 'would be down for good' : 'would be down after a minute'
   const loss = (targets: readonly LocalTargetStatus[], advice: string): Loss => ({
@@ -160,7 +170,10 @@ function* localTargetLosses(departure: Departure, hive: HiveFacts): Iterable<Los
     )
 }
 
-/** The targets on loopback on whose machines no node would be left. The `named` name their node in a label. */
+/**
+ * The loopback targets on whose machines no node would be left. `named`: a label ties the target to its node.
+ * `assignable`: `promhive cluster assign` can move the target to another node.
+ */
 export function targetsWithoutMachine(
   { nodes, kind }: Departure,
   hive: HiveFacts,

@@ -1,15 +1,15 @@
 // Finds the receivers that no node would notify without some nodes of a hive (see node-losses.ts).
 //
-// Such a loss is an obstacle only if a departing node is known to do better. A receiver that fails for all nodes must
-// not prevent every reboot and upgrade.
+// Such a loss forbids a stop (`isObstacle`) only if a departing node does not have the same problem with the receiver.
+// A receiver that fails for all nodes must not prevent every reboot and upgrade.
 import type { ClusterNodeStatus } from '../../../protocols/http/cluster-responses.ts'
 import type { Loss } from './loss.ts'
 
 type Nodes = readonly ClusterNodeStatus[]
 
 /**
- * An older failure is only named. It may have been a short outage of the receiver, after which another node happened to
- * deliver first.
+ * A failed delivery forbids a stop for this long, and is only a warning afterwards. It may have been a short outage of
+ * the receiver, after which another node happened to deliver first.
  */
 const obstacleForSeconds = 3_600
 
@@ -19,6 +19,7 @@ export function receiverLosses(departing: Nodes, remaining: Nodes): Loss[] {
   return [...routeLosses(alive, remaining), ...deliveryLosses(alive, remaining)]
 }
 
+/** The addresses of the receivers to which a node cannot connect. */
 const closedRoutesOf = (node: ClusterNodeStatus): readonly string[] =>
   node.unreachableReceivers ?? node.missingReceivers ?? []
 

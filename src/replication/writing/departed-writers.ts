@@ -15,7 +15,7 @@ import type { NodeId } from '../../core/model/ids.ts'
 export type DepartedWritersDependencies = Readonly<{ membership: Membership; log: Pick<Log, 'append'>; clock: Clock }>
 
 const downMsMin = 6 * 3_600_000
-/** How far the epoch of such a record lies in the past. */
+/** How far in the past the epoch of the empty record lies. */
 export const releaseEpochAgeMs = downMsMin / 2
 const checkEveryMs = abandonedMs
 

@@ -218,7 +218,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (!isConfigured) this.#shards.forEach((state) => (state.remoteWriteNeeds = 0))
   }
 
-  /** The first record of a shard that this node still needs; undefined: not known yet. */
+  /** The first record of a shard that this node still needs; undefined if no local replica has said so yet. */
   needed(shard: ShardId): Offset | undefined {
     const { replicaNeeds, remoteWriteNeeds } = this.#stateOf(shard)
     if (replicaNeeds === undefined) return undefined

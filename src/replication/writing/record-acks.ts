@@ -90,7 +90,10 @@ export class RecordAcks {
    */
   readonly #awaitingDisk = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
-  /** By shard: the epoch that has superseded a record of this node. The spool sends before there is a handler. */
+  /**
+   * By shard: the epoch that has superseded a record of this node. It is remembered for `onSuperseded`, because the
+   * spool begins to send before the handler is set.
+   */
   readonly #supersedingEpochs = new Map<ShardId, number>()
   #onSuperseded: OnSuperseded = () => {}
 
@@ -123,7 +126,10 @@ export class RecordAcks {
     this.#onApplied = onApplied
   }
 
-  /** Sets the handler for superseded records, which is called before that for their acks, and for earlier ones now. */
+  /**
+   * Sets the handler for superseded records. It is called before the `onAck` handler gets the record's ack, and at once
+   * for the records that were superseded earlier.
+   */
   onSuperseded(handler: OnSuperseded): void {
     this.#onSuperseded = handler
     for (const [shard, epoch] of this.#supersedingEpochs) handler(shard, epoch)
