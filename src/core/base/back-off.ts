@@ -4,7 +4,7 @@ import type { Rng } from './rng.ts'
 /** Without `maxMs`, the caller limits the attempts or their total time. */
 export type BackOff = Readonly<{ firstMs: number; maxMs?: number }>
 
-/** After `quietMs` without a failure the next one counts as the first. */
+/** After `quietMs` without a failure, the back-off starts again at `firstMs`. */
 export type RestartPolicy = Readonly<{ firstMs: number; maxMs: number; quietMs: number }>
 export const restartDefault: RestartPolicy = { firstMs: 250, maxMs: 60_000, quietMs: 60_000 }
 

@@ -6,7 +6,7 @@ export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView
   return new DataView(buffer, byteOffset, byteLength)
 }
 
-/** For how many bytes x from `a` on and y from `b` on are equal; at most `most`. */
+/** The number of equal bytes from offset `a` in `x` and offset `b` in `y`; at most `most`. */
 export function commonPrefix(x: DataView, a: number, y: DataView, b: number, most: number): number {
   let i = 0
   while (i + 4 <= most && x.getInt32(a + i, true) === y.getInt32(b + i, true)) i += 4
@@ -14,7 +14,7 @@ export function commonPrefix(x: DataView, a: number, y: DataView, b: number, mos
   return i
 }
 
-/** For how many bytes x before `a` and y before `b` are equal; at most `most`. */
+/** The number of equal bytes, counted backwards, before offset `a` in `x` and offset `b` in `y`; at most `most`. */
 export function commonSuffix(x: DataView, a: number, y: DataView, b: number, most: number): number {
   let i = 0
   while (i + 4 <= most && x.getInt32(a - i - 4, true) === y.getInt32(b - i - 4, true)) i += 4

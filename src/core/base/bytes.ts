@@ -85,7 +85,7 @@ export class ByteWriter {
     this.bytes.set(bytes, this.length)
     this.length += bytes.length
   }
-  /** Appends bytes[start, end) one by one, which is faster than a view for a few bytes. */
+  /** Appends bytes[start, end) one by one. For a few bytes, that is faster than creating a subarray. */
   part(bytes: Uint8Array, start: number, end: number): void {
     this.reserve(end - start)
     const out = this.bytes
@@ -140,8 +140,8 @@ export function unZigZag(value: number): number {
 }
 
 /**
- * Reads bytes of a ByteWriter, or any bytes from outside. Every read checks the bounds, and throws PromhiveError DECODE
- * with the position.
+ * Reads what a ByteWriter has written, or untrusted bytes. Every read checks the bounds, and throws PromhiveError
+ * DECODE with the position.
  */
 export class ByteReader {
   readonly bytes: Uint8Array
@@ -160,6 +160,7 @@ export class ByteReader {
   need(count: number): void {
     if (count < 0 || this.position + count > this.end) throw this.short(count)
   }
+  /** The error for a read of `count` bytes that would pass the end. */
   short(count: number): PromhiveError {
     return new PromhiveError(
       'DECODE',

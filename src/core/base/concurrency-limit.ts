@@ -17,8 +17,8 @@ export function concurrencyLimit(max: number): <T>(work: () => Promise<T>) => Pr
 }
 
 /**
- * Works through a list within such a limit. Rejects only when the running tasks have ended, so that the caller may
- * clean up.
+ * Runs `work` for each item, at most `max` at a time. After a failure it starts no more tasks, and rejects only when
+ * the running ones have ended, so that the caller may clean up.
  */
 export async function inParallel<T>(
   items: readonly T[],

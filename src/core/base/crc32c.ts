@@ -43,7 +43,7 @@ export function crc32cOfView(view: DataView, start: number, end: number, crc = 0
   for (const last = end - 8; i <= last; i += 8) {
     const first = c ^ view.getInt32(i, true)
     const second = view.getInt32(i + 4, true)
-    // The second half comes first, because it need not wait for the previous round
+    // The last four bytes are looked up first, because they do not depend on the checksum of the previous round
     c =
       t[768 + (second & 255)]! ^
       t[512 + ((second >>> 8) & 255)]! ^

@@ -4,7 +4,7 @@
 import { createHash, createHmac, hash } from 'node:crypto'
 
 export const sha256 = (data: string | Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
-/** Several times quicker for a short text. */
+/** For a short text, this is several times faster than `hexOf(sha256(text))`. */
 export const sha256Hex = (text: string): string => hash('sha256', text)
 export const hmacSha256 = (key: string | Uint8Array, data: string | Uint8Array): Uint8Array =>
   createHmac('sha256', key).update(data).digest()

@@ -1,5 +1,5 @@
 /**
- * All expected failures, with the answer of the HTTP API: `status`, and `api` as the errorType in Prometheus' JSON.
+ * All expected failures, with their response in the HTTP API: `status`, and `api` as Prometheus' `errorType`.
  * docs/errors.md has the same rows; test/tidy/errors.test.ts compares the two.
  */
 export const errorCodes = {
@@ -49,8 +49,8 @@ export function messageOf(thrown: unknown): string {
 }
 
 /**
- * Failures of queries on which a caller acts, and which their error code does not tell apart. The kind is a part of the
- * error's detail, and travels with the error between threads and nodes.
+ * Kinds of query failure that callers handle specially, but that have no error code of their own. The kind is stored in
+ * the error's `detail`, and is sent with the error between threads and nodes.
  */
 export type QueryFailure = 'duplicateSeries' | 'seriesLimit' | 'samplesLimit'
 export type QueryFailureDetail = Readonly<{ queryFailure?: QueryFailure }>
@@ -59,7 +59,7 @@ export function queryFailureOf(thrown: unknown): QueryFailure | undefined {
   return thrown instanceof PromhiveError ? (thrown.detail as QueryFailureDetail).queryFailure : undefined
 }
 
-/** What a message about this error must carry, so that the receiver can restore the kind. */
+/** The fields that a message about this error must carry, so that the receiver can restore its `QueryFailure`. */
 export function queryFailureDetail(thrown: unknown): QueryFailureDetail {
   const queryFailure = queryFailureOf(thrown)
   return queryFailure === undefined ? {} : { queryFailure }

@@ -1,9 +1,10 @@
-// What an error of the file system says about a file. Code that goes on without a file, or replaces it, needs evidence:
+// Classifies errors of the file system. Only an absent or damaged file may be treated as missing, or be replaced. An
+// inaccessible file may be intact.
 //
-//   absent         ENOENT, or ENOTDIR for a path that leads through a file       there is no such file
-//   damaged        EIO, EISDIR, ELOOP, or an error of a decoder                  it is there, and of no use
-//   inaccessible   denied: EACCES, EPERM, EROFS                                  nothing; this lasts until somebody changes permissions
-//                  shortage: EMFILE, ENOMEM and all others                       nothing; the next attempt may succeed
+// - absent: ENOENT, or ENOTDIR for a path that leads through a file.
+// - damaged: EIO, EISDIR, ELOOP, ENAMETOOLONG, or an error of a decoder. The file is unusable.
+// - inaccessible, denied: EACCES, EPERM, EROFS. This lasts until somebody changes the permissions.
+// - inaccessible, shortage: EMFILE, ENOMEM and all other system errors. The next attempt may succeed.
 import { PromhiveError } from './errors.ts'
 
 /** The name of the system's error, such as `EMFILE`, from an error of Node or of a disk; '' for other errors. */
@@ -26,7 +27,7 @@ export const isDenied = (thrown: unknown): boolean => ['EACCES', 'EPERM', 'EROFS
 export const isInaccessible = (thrown: unknown): boolean =>
   !isAbsent(thrown) && !['', 'EIO', 'EISDIR', 'ELOOP', 'ENAMETOOLONG'].includes(errnoOf(thrown))
 
-/** Whether the error may pass by itself, so that nothing may be remembered of it. */
+/** Whether the error may be temporary. Such a failure must not be cached. */
 export const isShortage = (thrown: unknown): boolean => isInaccessible(thrown) && !isDenied(thrown)
 
 /** The result of `read`, or null if its file is absent. */

@@ -1,7 +1,7 @@
 /**
  * Returns a function that loads something when it is first needed, and then keeps it. Callers that arrive meanwhile
- * share that attempt. A failure is not kept, so the next call tries again: otherwise a second without file descriptors
- * would last until a restart.
+ * share that attempt. A failure is not kept, so the next call tries again. Otherwise a brief shortage of file
+ * descriptors would break the feature until a restart.
  */
 export function onFirstUse<T>(load: () => Promise<T>): () => Promise<T> {
   let loading: Promise<T> | null = null

@@ -3,13 +3,13 @@
 type Column = Uint8Array | Uint16Array | Int32Array | Uint32Array | Float64Array
 
 /**
- * The capacity of empty columns. It is so small that columns grow before V8 optimizes the functions that use them: V8
- * discards optimized code when it reaches a line that has not run before, and when a field is assigned again that was
- * assigned only once.
+ * The initial capacity of columns. It is deliberately small, so that columns grow before V8 optimizes the functions
+ * that use them. V8 discards optimized code when it reaches a line that has not run before, or when a field that was
+ * assigned only once is assigned again.
  */
 export const firstCapacity = 16
 
-/** Gives a longer column with the same entries, followed by zeros. */
+/** Returns a longer column with the same entries, followed by zeros. */
 export function growTo<T extends Column>(column: T, length: number): T {
   const grown = new (column.constructor as new (length: number) => T)(length)
   grown.set(column)
@@ -17,7 +17,7 @@ export function growTo<T extends Column>(column: T, length: number): T {
 }
 
 /**
- * Like `growTo`, but frees the old array at once, which is empty afterwards. So nobody else may refer to it. Many
+ * Like `growTo`, but frees the old array at once. It is empty afterwards, so no other reference to it may be used. Many
  * megabytes of dead typed arrays would otherwise make V8 collect the whole heap.
  */
 export function lengthen<T extends Column>(column: T, length: number): T {

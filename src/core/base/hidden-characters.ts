@@ -15,7 +15,7 @@ const names: readonly (readonly [pattern: string, name: string])[] = [
 const hidden = /[\r\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u2060\u3000\ufeff]/g
 
 /**
- * Names the first such character, to be appended to a message:
+ * Names the first invisible character of a line, to be appended to a message:
  * ` (there is a no-break space, U+00A0, in this line)`. '' if there is none outside of quotes.
  */
 export function hiddenCharacter(line: string): string {
@@ -26,7 +26,7 @@ export function hiddenCharacter(line: string): string {
   return ` (there is ${name}, U+${found.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}, in this line)`
 }
 
-/** Replaces such characters by escapes: `\r`, `\u00a0`. */
+/** Replaces invisible characters by escapes: `\r`, `\u00a0`. */
 export function showHidden(text: string): string {
   return text.replace(hidden, (char) =>
     char === '\r' ? '\\r' : `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,

@@ -10,51 +10,56 @@ export const limits = {
   walRecordBytesMax: 32 << 20,
   /** A write batch is closed when it reaches this size. */
   batchBytes: 256 << 10,
-  /** Number of labels of a series; then the total size of its names and values. */
+  /** Number of labels of a series. */
   labelsPerSeriesMax: 1_000,
+  /** Total size of the label names and values of a series. */
   labelBytesPerSeriesMax: 256 << 10,
   /** Size of a remote write request, compressed and decompressed. */
   remoteWriteCompressedBytesMax: 32 << 20,
   remoteWriteDecompressedBytesMax: 128 << 20,
   /** The age up to which the backlog of a tenant or of an HA pair is accepted without `out_of_order_time_window`. */
   backlogMsMax: 86_400_000,
-  /** Targets of HA pairs that have an election of their own, and different pairs whose targets have equal labels. */
+  /** Number of targets of HA pairs that have an election of their own. */
   pairTargetsMax: 100_000,
+  /** Number of different HA pairs whose targets have equal labels. */
   pairsPerTargetMax: 256,
-  /** Metadata from remote write and OTLP: all of it, and the name, help and unit of one metric. */
+  /** Total size of the metadata from remote write and OTLP. */
   writtenMetadataBytesMax: 16 << 20,
+  /** Length of the name, help and unit of one metric in that metadata. */
   writtenMetadataCharsMax: 8_192,
   /** Size of an OTLP request in JSON after decompression. It is parsed in one step. */
   otlpJsonBytesMax: 16 << 20,
-  /** Size of a scraped answer after decompression, if `body_size_limit` is 0. */
+  /** Size of a scrape response after decompression, if `body_size_limit` is 0. */
   scrapeBodyBytesMax: 256 << 20,
-  /** Size of a dashboard's file; the nesting of one that is edited; the number of files in a directory. */
+  /** Size of a dashboard's file. */
   dashboardBytesMax: 4 << 20,
+  /** Nesting depth of a dashboard that is edited. */
   dashboardDepthMax: 100,
+  /** Number of dashboard files in a directory. */
   dashboardFilesMax: 1_000,
-  /**
-   * Size of a saved rule group or Alertmanager configuration; then the number and size of one owner's documents of one
-   * kind.
-   */
+  /** Size of a saved rule group or Alertmanager configuration. */
   savedYamlBytesMax: 1 << 20,
+  /** Number and total size of one owner's saved documents of one kind. */
   savedDocumentsMax: 1_000,
   savedBytesMax: 16 << 20,
-  /** Length of a PromQL query; then its nesting. */
+  /** Length of a PromQL query. */
   queryBytesMax: 1 << 20,
+  /** Nesting depth of a PromQL query. */
   queryDepthMax: 400,
   /**
    * Height of the syntax tree, including chains such as `a or b or c …`, because recursive functions walk through it.
    */
   queryHeightMax: 1_000,
   /**
-   * Indentation of a formatted query; the same for the texts of all its parts. Both grow with the square of its height.
+   * Total indentation of a formatted query, and also the total length of the texts of all its subexpressions. Both grow
+   * with the square of the syntax tree's height.
    */
   queryPrintedCharsMax: 32 << 20,
   /** Number of steps in a range query. */
   queryPointsMax: 11_000,
   querySamplesMax: 50_000_000,
   /**
-   * Memory of the sides of joins that one request sends to the shards. The coordinator evaluates further joins itself.
+   * Memory of the join operands that one request sends to the shards. The coordinator evaluates further joins itself.
    */
   joinSidesBytesMax: 16 << 20,
   /** Size of a request with alerts or a silence for an Alertmanager. */
@@ -74,16 +79,17 @@ export const limits = {
 
 /** Limits of one alerting rule, besides its share of the memory. */
 export const alertLimits = {
-  /** Memory that it gets whatever other rules have: about ten alerts. */
+  /** Memory that the rule always gets, whatever other rules use: about ten alerts. */
   ruleBytesMin: 32 << 10,
   /** Length below which annotations are not shortened. */
   annotationCharactersMin: 256,
-  /** Steps of one template for all alerts together; then what each alert gets anyway. */
+  /** Execution steps of one template, for all alerts together. */
   stepsMax: 50_000_000,
+  /** Execution steps that a template gets for each alert at least, however many alerts share `stepsMax`. */
   stepsMin: 10_000,
   /** Series in the results of templates' queries that are kept for the next alert. */
   cachedRowsMax: 10_000,
-  /** New series in an hour that no series limit refuses. An alert has up to three. */
+  /** Number of new series per hour that are exempt from series limits. An alert has up to three series. */
   exemptSeries: { ofTenant: 30, other: 10_000 },
 } as const
 
@@ -105,13 +111,15 @@ export const backtestLimits = {
   toolEvaluationsMax: 50_000_000,
   /** Number of series that a rule returns in one evaluation. */
   seriesMax: 1_000,
-  /** Number of times that alerts become active; then the characters of all their labels and annotations. */
+  /** Number of times that alerts become active. */
   periodsMax: 20_000,
+  /** Total characters in the labels and annotations of those alerts. */
   textMax: 16 << 20,
   /** Number of failed evaluations of a rule. */
   failuresMax: 1_000,
-  /** Samples of the alerts of other rules that are read; then how often these alerts are sent in the replay. */
+  /** Number of samples that are read for the alerts of other rules. */
   otherSamplesMax: 2_000_000,
+  /** Number of times that the alerts of other rules are sent in the replay. */
   otherPostingsMax: 200_000,
   /** Number of backtests that a server runs at the same time. */
   concurrencyMax: 2,

@@ -132,7 +132,7 @@ abstract class Observed<T extends Readonly<{ observe: (value: number) => void }>
 }
 
 class Buckets {
-  /** The label sets of the buckets, from the first exposition on. */
+  /** The label sets of the buckets, including `le`. Null until the metric is first gathered. */
   labels: readonly (readonly string[])[] | null = null
   readonly counts: Float64Array
   readonly bounds: readonly number[]
@@ -205,6 +205,7 @@ export class SummaryMetric extends Observed<Window> {
   }
 }
 
+/** Pads an exponent to two digits, as Go does: `1e-7` becomes `1e-07`. */
 function printBound(bound: number): string {
   return String(bound).replace(/e([+-])(\d)$/, 'e$10$2')
 }

@@ -44,7 +44,7 @@ export class Semaphore {
     })
   }
 
-  /** Runs the work when a place is free. */
+  /** Runs the work when a permit is free. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     const giveBack = await this.take()
     try {

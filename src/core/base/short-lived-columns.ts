@@ -1,5 +1,5 @@
-// Columns that are needed for a short time. V8 would free them when it next collects garbage, which it does not do for
-// their sake before there are 32 MB of them. The memory between them is then in use, and stays with the process.
+// Frees temporary typed arrays at once. V8 would wait until there are 32 MB of them. By then, live allocations lie
+// between them, so their memory cannot be returned to the system.
 
 type Column = Uint8Array | Uint16Array | Uint32Array | Float64Array
 

@@ -1,5 +1,4 @@
-// Divides long work on the main thread: it runs for a few milliseconds, then other work has its turn, then it
-// continues.
+// Runs long work on the main thread in slices of a few milliseconds, so that other work can run in between.
 import { PromhiveError } from './errors.ts'
 import { Serial } from './serial.ts'
 import type { Steps } from './steps.ts'
@@ -24,7 +23,7 @@ export function takeSlice<T>(steps: Steps<T>, clock: SliceClock): Readonly<{ val
   }
 }
 
-/** Runs slices until the work is done. If `holds` returns false after a pause, ends the steps and returns null. */
+/** Runs slices until the work is done. If `holds` returns false between two slices, cancels it and returns null. */
 export async function takeSlices<T>(
   steps: Steps<T>,
   clock: SliceClock,
@@ -41,8 +40,8 @@ export async function takeSlices<T>(
 }
 
 /**
- * Runs work in slices. Work that needs more than one waits for its turn, because simultaneous work would add up both
- * its slices and its memory.
+ * Runs work in slices. The first slice runs at once. Work that needs more is queued and finished one task at a time,
+ * because concurrent tasks would add up both their slices and their memory.
  */
 export class SliceQueue {
   readonly #clock: SliceClock
@@ -65,7 +64,7 @@ export class SliceQueue {
     return result.value
   }
 
-  /** Ends the current work after its slice, and refuses all other. */
+  /** Ends the current work after its slice, and rejects all queued and later work. */
   stop(): void {
     this.#isStopped = true
   }

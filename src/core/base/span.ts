@@ -4,7 +4,7 @@ export type SpanKind = 'internal' | 'server' | 'client'
 export type SpanValue = string | number | boolean
 export type SpanAttributes = Readonly<Record<string, SpanValue>>
 
-/** A piece of work with its beginning and end, within another one. */
+/** A timed operation in a trace. */
 export interface Span {
   /** 32 and 16 hexadecimal digits. */
   readonly traceId: string

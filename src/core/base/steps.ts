@@ -1,6 +1,6 @@
 import { noteProgress } from './thread/progress.ts'
 
-/** Work that a step may ask to be done outside of this thread before the next step. */
+/** Asynchronous work that a step may yield, so that it is done outside of this thread before the next step. */
 export type Pause = (() => Promise<void>) | undefined
 
 /**

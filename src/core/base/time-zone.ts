@@ -37,7 +37,7 @@ export type ZoneFiles = Readonly<{
 type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean; warning: string | null }> & { isOutdated?: boolean }
 
 let files: ZoneFiles | null = null
-/** What `files` said about itself when the first of the opened zones was read. */
+/** The result of `files.source()` at the time when the first zone in `opened` was read. */
 let filesSource: ReturnType<ZoneFiles['source']> = null
 const opened = new Map<string, OpenedZone>()
 const openedMax = 1_000
@@ -138,7 +138,7 @@ function readZone(name: string): OpenedZone | null {
     return { zone, isFromFile: true, warning }
   }
 
-  // The zone may be in use, and the runtime may have older rules for it, or none
+  // The file was usable before, so the zone may be in use. Keep its rules: the runtime may have older ones, or none
   const earlier = lastRead.get(name)
   if (earlier !== undefined) {
     const cause = problem ?? `the file of the time zone ${name} is missing`

@@ -11,6 +11,7 @@ import { redactUrl } from '../model/net/url.ts'
 import { pause } from '../ports/pause.ts'
 import { doubledWaitMs } from '../base/back-off.ts'
 
+/** The options of a request that a caller may override. */
 type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'isDirect' | 'timeoutMs'>>
 
 /** The limits for repeating rate-limited requests: their number, and the wait that a server may ask for. */
@@ -43,7 +44,7 @@ export class Api {
       const { status } = response
       if (status >= 200 && status <= 299) return response
       const waitMs = retries === retriesMax ? null : retryWaitMs(response, retries, this.#clock.nowMs())
-      // a longer wait would last beyond the next refresh
+      // In discovery, the timeout is the refresh interval, so a longer wait would last beyond the next refresh
       if (waitMs === null || waitMs > this.#timeoutMs) {
         const said = new TextDecoder().decode(response.body.subarray(0, 500)).trim()
         throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, {
@@ -104,7 +105,7 @@ export function parseJson<T>(body: Uint8Array, whose: string): T {
 const triesMax = 3
 const backOff = { firstMs: 500 }
 
-/** Retries with increasing waits if a server fails, or limits the rate with a status of its own. */
+/** Retries with increasing waits after a 5xx, or after a 400 whose message says that the request was throttled. */
 export async function withRetries<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
   for (let tries = 1; ; tries++) {
     try {
@@ -138,8 +139,8 @@ export async function allPages<T>(
 }
 
 /**
- * Returns the list with this name. Throws DISCOVERY if the response lacks it, because the response may come from
- * another program.
+ * Returns the list with this name. Throws DISCOVERY if the response lacks it, because the URL may then lead to another
+ * program than the expected API.
  */
 export function listIn<T>(response: unknown, name: string): readonly T[] {
   const list = (response as Readonly<Record<string, readonly T[] | null>> | null)?.[name]

@@ -1,6 +1,14 @@
-// An AWS account: region and credentials, from the same places and in the same order as in AWS' own tools.
+// Finds the region and credentials of an AWS account, and sends signed requests. Credentials come from the same places
+// as in AWS' own tools, in this order:
 //
-//   keys of the section ─▶ environment ─▶ web identity (a pod's role) ─▶ profile in ~/.aws ─▶ container ─▶ instance metadata        role_arn: a role assumed with them
+// 1. the keys or the profile in the configuration section
+// 2. keys in environment variables
+// 3. a web identity (the role of a Kubernetes pod)
+// 4. the default profile in ~/.aws
+// 5. container metadata
+// 6. instance metadata
+//
+// With `role_arn`, these credentials are then used to assume that role.
 import { awsHost } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { ifUsable } from '../base/file-errors.ts'
@@ -43,7 +51,7 @@ export class AwsAccount {
   readonly #access: Access
   readonly #ports: AwsPorts
   #region = ''
-  /** A profile whose region comes before that of the default profile. */
+  /** A profile whose region takes precedence over that of the default profile; '' if there is none. */
   #regionProfile = ''
   /** Whether `AWS_USE_FIPS_ENDPOINT` and its key in a profile apply. */
   #followsFipsSetting = true
@@ -56,8 +64,8 @@ export class AwsAccount {
   }
 
   /**
-   * The account of an SNS receiver. As in Alertmanager, its profile also gives the region, which that of a discovery
-   * section does not.
+   * The account of an SNS receiver. As in Alertmanager, the configured profile also supplies the region. In a discovery
+   * section, it does not.
    */
   static forSns(access: Access, ports: AwsPorts): AwsAccount {
     const account = new AwsAccount(access, ports)
@@ -79,7 +87,7 @@ export class AwsAccount {
     const { region } = this.#access
     this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
     for (const profile of [this.#regionProfile, '']) this.#region ||= this.#profile(profile).get('region') ?? ''
-    // Unlike credentials, Prometheus does not request the region through the section's proxy
+    // Prometheus requests the region without the section's proxy, although it uses that proxy for credentials
     if (this.#region === '') this.#region = await (await this.#metadata(api, { isDirect: true }))('placement/region')
     return this.#region
   }
@@ -153,6 +161,7 @@ export class AwsAccount {
     return roleArn === '' ? own : this.#assume(api, roleArn, externalId, own.credentials, sessionName, tags)
   }
 
+  /** The base credentials, before `role_arn` is assumed. */
   async #own(api: Api): Promise<Session> {
     const { accessKey, secretKey, profile } = this.#access
     if (accessKey !== '' && !secretKey.isEmpty) return lasting(accessKey, secretKey.reveal())
@@ -313,7 +322,10 @@ export class AwsAccount {
     return this.#setting(key).toLowerCase() === 'true'
   }
 
-  /** The keys of a profile in both files; '' for the profile that the environment names, or `default`. */
+  /**
+   * The keys of a profile, from the config file and the credentials file. `name` '' means the profile in `AWS_PROFILE`,
+   * or `default`.
+   */
   #profile(name: string): ReadonlyMap<string, string> {
     const profile = name || this.#env('AWS_PROFILE') || 'default'
     const home = `${this.#env('HOME')}/.aws`
@@ -361,6 +373,7 @@ function profileValue(text: string): string {
     .replace(/^(["'])(.*)\1$/, '$2')
 }
 
+/** A session that never expires. */
 function lasting(accessKey: string, secretKey: string, sessionToken = ''): Session {
   return { credentials: { accessKey, secretKey, sessionToken }, untilMs: Infinity }
 }
@@ -381,7 +394,6 @@ function given({ AccessKeyId = '', SecretAccessKey = '', Token = '', Expiration 
   return { credentials: { accessKey: AccessKeyId, secretKey: SecretAccessKey, sessionToken: Token }, untilMs }
 }
 
-/** Whether a profile has no credentials. */
 function lacksCredentials(keys: ReadonlyMap<string, string>): boolean {
   return !['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process'].some((key) =>
     keys.has(key),

@@ -6,6 +6,7 @@ import type { Api } from './api.ts'
 import type { LoginPorts } from './login-ports.ts'
 import { Renewal } from './renewal.ts'
 
+/** The URLs of a cloud's Resource Manager API, and of the authority that issues its tokens. */
 type Cloud = Readonly<{ manager: string; authority: string }>
 const publicCloud: Cloud = { manager: 'https://management.azure.com', authority: 'https://login.microsoftonline.com' }
 const chinaCloud: Cloud = {
@@ -26,8 +27,8 @@ const clouds: Readonly<Record<string, Cloud>> = {
 }
 
 /**
- * Most services give the remaining seconds; the App Service gives the time of expiry, in seconds since 1970 or as a
- * date.
+ * A token response. Most services give the remaining seconds in `expires_in`. The App Service gives the time of expiry
+ * in `expires_on`, in seconds since 1970 or as a date.
  */
 type Token = Readonly<{ access_token?: string; expires_in?: number | string; expires_on?: number | string }>
 /** How long before its expiry a token is renewed. */
@@ -105,9 +106,7 @@ export function azureTokens(
     return api.json<Token>(tokenUrl(tenant), { method: 'POST', headers, body: new TextEncoder().encode(body) })
   }
   const assertionType = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer'
-  /**
-   * Logs in with a certificate that is registered for the application in Azure, and its key, in one PEM file or two.
-   */
+  /** Logs in with a certificate that is registered for the application. Its key may be in the same PEM file. */
   const ofCertificate = (api: Api, given: Extract<AzureIdentity, { kind: 'certificate' }>): Promise<Token> => {
     const { clientId, tenantId, file, keyFile, password, sendsChain } = given
     const certificates = decodeText(disk.read(file))

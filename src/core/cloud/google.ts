@@ -27,7 +27,7 @@ const earlyMs = 60_000
 
 type Login = Readonly<{ http: HttpClientOptions; authorize: (api: Api) => Promise<Record<string, string>> }>
 
-/** The path of a key file, or its content. '' means missing. */
+/** The path of a key file, or its content. '' means not set. */
 type GivenKey = Readonly<{ file?: string; text?: string }>
 
 /**
@@ -81,7 +81,7 @@ export function googleLogin(
   return { http: cloudHttpClientOptions, authorize }
 }
 
-/** Throws CONFIG_INVALID, with a message that contains nothing of the text, because it is a secret. */
+/** Parses a key file. Throws CONFIG_INVALID, with a message that quotes nothing of the text, because it is a secret. */
 function keyIn(text: string, path: string): KeyFile {
   try {
     return JSON.parse(text) as KeyFile

@@ -20,7 +20,10 @@ const domains: Readonly<Record<string, string>> = {
   'oraclecloud51.com': 'eu-budapest-1',
   'oraclecloud52.com': 'sa-riodejaneiro-1',
 }
-/** Short names of regions. The metadata of machines in the oldest regions contains them, and users configure them. */
+/**
+ * Short names of regions, as `short:full`. Users may configure them, and the metadata of machines in the oldest regions
+ * contains them.
+ */
 const shortNames = `
   yny:ap-chuncheon-1 hyd:ap-hyderabad-1 mel:ap-melbourne-1 bom:ap-mumbai-1 kix:ap-osaka-1 icn:ap-seoul-1 syd:ap-sydney-1 nrt:ap-tokyo-1
   yul:ca-montreal-1 yyz:ca-toronto-1 ams:eu-amsterdam-1 fra:eu-frankfurt-1 zrh:eu-zurich-1 jed:me-jeddah-1 dxb:me-dubai-1
@@ -40,8 +43,9 @@ const shortNames = `
 type Metadata = Readonly<{ regionIdentifier?: string; realmDomainComponent?: string }>
 
 /**
- * @param name of the region. A name with a dot is a domain. `OCI_REGION_METADATA` gives the domains of regions that are
- *   missing in this table, as for Oracle's own tools.
+ * The base URL of a service in a region. As in Oracle's own tools, `OCI_REGION_METADATA` gives the domain of a region
+ * that the table lacks.
+ * @param name the name of the region. A name with a dot is taken as a domain.
  */
 export function ociUrl(
   service: 'iaas' | 'identity' | 'auth' | 'objectstorage',

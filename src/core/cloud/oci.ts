@@ -1,7 +1,8 @@
-// Signs requests to Oracle's cloud with a user's key, or with one of the machine.
+// Signs requests to Oracle's cloud with a user's API key, or as the machine (instance principal).
 // Source: docs.oracle.com "Request Signatures", oci-go-sdk common/auth.
 //
-//   machine: certificate and key from its metadata ─▶ a token for a new key pair ─▶ requests signed with this pair, until the token expires
+// A machine reads its certificate and key from its metadata, and uses them to get a token for a new key pair. It signs
+// requests with that pair until the token expires.
 import { PromhiveError } from '../base/errors.ts'
 import { sha256 } from '../base/digests.ts'
 import { decodeText, parseJsonText } from '../base/text-file.ts'
@@ -22,7 +23,7 @@ export type OciIdentity = Readonly<{
   /** The content of a key file, instead of `keyFile`. */
   key?: Secret
 }>
-/** `region` is the machine's region; '' for a user. */
+/** The identity and key that sign requests. `region` is the machine's region; '' for a user. */
 type Who = Readonly<{
   region: string
   tenancy: string
@@ -41,7 +42,7 @@ export class OciLogin {
   readonly #options: OciIdentity
   readonly #ports: LoginPorts
   readonly #machine: Renewal<Who>
-  /** The difference between Oracle's clock and this machine's. */
+  /** How far Oracle's clock is ahead of this machine's. It is added to the date of signed requests. */
   aheadMs = 0
 
   constructor(options: OciIdentity, ports: LoginPorts) {

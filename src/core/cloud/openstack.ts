@@ -115,8 +115,8 @@ function endpointOf(catalog: Session['catalog'], service: string, { region, avai
 }
 
 /**
- * The section's user, or the one in the environment variables that `openrc` files set. Throws CONFIG_INVALID if there
- * is none.
+ * The endpoint and body of the login request. If the section has no `identity_endpoint`, all values come from the
+ * environment variables that `openrc` files set. Throws CONFIG_INVALID if neither has an endpoint.
  */
 function identity(
   options: OpenstackIdentity,

@@ -2,10 +2,10 @@
 // issues them.
 import type { Clock } from '../ports/clock.ts'
 
-/** After a failed renewal, requests use the old token for this long, so that not each of them waits for a timeout. */
+/** After a failed renewal, requests use the old token for this long, so that they do not all wait for a timeout. */
 const retryMs = 30_000
 
-/** `untilMs` is the time of expiry. */
+/** Caches a token of type T, whose `untilMs` is its time of expiry, and renews it `earlyMs` before that. */
 export class Renewal<T extends Readonly<{ untilMs: number }>> {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #earlyMs: number
@@ -32,7 +32,7 @@ export class Renewal<T extends Readonly<{ untilMs: number }>> {
     return this.#token
   }
 
-  /** For a token that a service has rejected. */
+  /** Discards the token, after a service has rejected it. */
   forget(): void {
     this.#token = null
   }

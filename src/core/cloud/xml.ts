@@ -1,7 +1,7 @@
 import { parseXml, XmlElement } from '@rgrove/parse-xml'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 
-/** An element of a response. Missing elements are empty. */
+/** An element of an XML response. A missing element acts as an empty one, so that paths need no null checks. */
 export class Xml {
   readonly #element: XmlElement | null
   readonly #document: string
@@ -27,7 +27,7 @@ export class Xml {
   attribute(name: string): string {
     return this.#element?.attributes[name] ?? ''
   }
-  /** Its child elements, all or those with this name. */
+  /** The child elements: all of them, or those with this name. */
   all(name?: string): Xml[] {
     const elements = (this.#element?.children ?? []).filter((child) => child instanceof XmlElement)
     return elements

@@ -4,8 +4,8 @@ import type { Origin } from './senders/sample-origin.ts'
 import type { LimitCause } from './series-limits.ts'
 
 /**
- * Identifies a series towards the storage. It is opened once with the labels, and then used in columns. An unsigned
- * 32-bit number.
+ * An unsigned 32-bit number that identifies a series to the storage. A writer opens it once with the labels, and then
+ * uses it in batches.
  */
 export type SeriesHandle = number
 
@@ -15,14 +15,14 @@ export type SeriesHandle = number
  */
 export interface Appender {
   /**
-   * Throws UNAVAILABLE if the storage is behind. Receivers ask before they decode, because opening series adds to the
-   * backlog.
+   * Throws UNAVAILABLE if the storage is behind. Receivers of write requests call this before they decode one, because
+   * opening series adds to the backlog.
    */
   admit?(): void
   /**
    * Opens a handle for a label set. This is fast enough for each new line of a scrape.
    * Opening the same labels twice gives two handles for one series.
-   * @param isExempt no series limit refuses the series.
+   * @param isExempt true if series limits must not refuse the series.
    */
   open(labels: Labels, isExempt?: boolean): SeriesHandle
   /**
@@ -30,7 +30,10 @@ export interface Appender {
    * bytes are copied.
    */
   openBytes(labels: Uint8Array): SeriesHandle
-  /** Like `openBytes`, for a series that pauses while its sender is idle, so that its end says nothing. */
+  /**
+   * Like `openBytes`, for a series that has no samples while its sender is idle, so that a pause does not mean that it
+   * has ended.
+   */
   openSporadic?(labels: Uint8Array): SeriesHandle
   /**
    * Whether a limit has refused the series. Its samples are then dropped; to try again, release the handle and open
@@ -59,13 +62,14 @@ export type SampleBatch = Readonly<{
   startTimes?: Float64Array | null
   histograms?: readonly HistogramSample[]
   exemplars?: readonly ExemplarSample[]
-  /** How much older than others these samples may be; default: the limit of the storage. */
+  /** The out-of-order window for these samples; default: that of the storage. */
   lateMs?: number
   /** Default: plain. */
   origin?: Origin
   /**
-   * The times of start zeros, each of which directly precedes its sample. They have the origin `synthetic`, and their
-   * refusal is not reported. The map is not copied, so it must not be reused.
+   * The times of the zero samples that were added at the start times of counters. Each directly precedes its real
+   * sample in the batch. They have the origin `synthetic`, and their refusal is not reported. The map is not copied, so
+   * it must not be reused.
    */
   zeros?: Map<SeriesHandle, Set<number>>
   /** Default: the batch becomes visible on its own. */
@@ -86,8 +90,8 @@ export type ExemplarSample = Readonly<{
 }>
 
 /**
- * Makes several appends visible to queries together: once its creator has left it, and all of them have ended. Nothing
- * is rolled back.
+ * Makes several appends visible to queries together. The creator is the first member, and each append joins until it
+ * has ended. The appends become visible when all members have left. Nothing is rolled back.
  */
 export class Transaction {
   #members = 1
@@ -110,8 +114,9 @@ export type AppendResult = Readonly<{
   duplicate: number
   outOfBounds: number
   tooOld: number
-  /** Samples of new series that a limit has refused; then the first such series with its cause, or null. */
+  /** Samples of new series that a limit has refused. */
   overLimit: number
+  /** The first series that a limit has refused, with the cause; null if there is none. */
   firstOverLimit: Readonly<{ handle: SeriesHandle; cause: LimitCause }> | null
   /** How many of the refused samples were native histograms. */
   histogramsRefused: number
@@ -120,11 +125,11 @@ export type AppendResult = Readonly<{
   pending: boolean
   /** The reason for the first refusal in Prometheus' words; '' if there was none. */
   firstError: string
-  /** Whether that sample was too old or out of order, so that a longer out-of-order window would have admitted it. */
+  /** Whether the first refused sample was too old or out of order, so that a longer window would have admitted it. */
   isFirstErrorLate?: boolean | undefined
 }>
 
-/** Writers try a refused series again after this time at most. */
+/** The longest time after which writers try a refused series again. */
 export const refusedRetryMs = 30_000
 
 /** Whether an exemplar respects the limits of OpenMetrics: the number of characters, and unique label names. */

@@ -1,6 +1,6 @@
 // Bucket arrays for histograms that only pass through a write or a query. An array with its own buffer costs more to
-// allocate than the rest of decoding, so these are views of shared pages. Whoever keeps one for long must copy it,
-// because it holds its whole page.
+// allocate than the rest of decoding, so these arrays are views of shared pages. Code that keeps one for long must copy
+// it, because the view keeps its whole page alive.
 import type { Histogram } from './histogram.ts'
 
 const pageBytes = 16 << 10
@@ -22,8 +22,8 @@ export function pooledBuckets(length: number): Float64Array {
 }
 
 /**
- * A copy that holds no page. Bounds outside of a page stay shared, because queries reserve no memory for a copy in each
- * sample.
+ * A copy that refers to no page. Custom bounds are copied only if they are in a page. Otherwise they stay shared,
+ * because queries reserve no memory for a copy in each sample.
  */
 export function unpooled(histogram: Histogram): Histogram {
   const own = (buckets: Float64Array): Float64Array => (buckets.length === 0 ? none : buckets.slice())
@@ -36,7 +36,7 @@ export function unpooled(histogram: Histogram): Histogram {
   }
 }
 
-/** Replaces the histograms by copies that hold no page. Neighbours that are the same object stay so. */
+/** Replaces the histograms by copies that refer to no page. Neighbours that were the same object share one copy. */
 export function unpoolAll(histograms: (Histogram | undefined)[]): void {
   let before: Histogram | undefined
   for (let i = 0; i < histograms.length; i++) {
@@ -49,10 +49,10 @@ export function unpoolAll(histograms: (Histogram | undefined)[]): void {
 /** How many buckets a ReusedBuckets holds. Further ones are pooled. */
 export const reusedBucketsMax = 1 << 15
 
-/** The buckets of one series, scrape or record, for a reader of many in turn. */
+/** Reusable bucket arrays, for a reader that handles one series, scrape or record at a time, and resets in between. */
 export class ReusedBuckets {
   #memory: Float64Array = none
-  /** The arrays that were taken before, in order. They fit again if the next one has as many buckets. */
+  /** The arrays that were taken before, in order. After a reset, each is reused if its offset and length fit again. */
   readonly #arrays: Float64Array[] = []
   #taken = 0
   #used = 0
@@ -62,7 +62,7 @@ export class ReusedBuckets {
     this.#taken = this.#used = 0
   }
 
-  /** Its content is arbitrary. */
+  /** Returns an array with arbitrary content. */
   take(length: number): Float64Array {
     const from = this.#used
     if (length === 0 || from + length > reusedBucketsMax) return pooledBuckets(length)

@@ -165,6 +165,7 @@ function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> 
   return { result: out, resetCollision, boundsReconciled: false }
 }
 
+/** The buckets of one polarity, with spans instead of indexes. */
 type SpannedSide = Readonly<{ spans: readonly Span[]; counts: Float64Array }>
 
 export function setSide(out: MutableHistogram, polarity: Polarity, side: SpannedSide): void {
@@ -212,6 +213,7 @@ function mergeSides(
   return { spans: spansOf(indexes, n), counts: counts.slice(0, n) }
 }
 
+/** The result of `combinedReset` if one hint says "reset" and the other "not reset". */
 export const collision = -1
 
 export function combinedReset(own: CounterReset, other: CounterReset): CounterReset | typeof collision {
@@ -247,7 +249,10 @@ export function commonBounds(a: Float64Array | null, b: Float64Array | null): Fl
 
 const kahan = new Compensated()
 
-/** Maps counts to the buckets of fewer bounds, with compensated sums. */
+/**
+ * Adds the counts of `side` to the coarser buckets of the `target` bounds. The sums go to `values`, and their Kahan
+ * compensations to `rest`.
+ */
 export function mapToBounds(
   side: Side,
   sideRest: Float64Array | null,
@@ -274,6 +279,7 @@ export function mapToBounds(
   }
 }
 
+/** Converts dense counts and their compensations to spans, without the empty buckets. */
 export function populated(values: Float64Array, rest: Float64Array): { values: SpannedSide; rest: SpannedSide } {
   const indexes = new Int32Array(values.length)
   const counts = new Float64Array(values.length)

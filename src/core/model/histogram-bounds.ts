@@ -6,7 +6,7 @@
 //
 // Source: prometheus model/histogram/generic.go. The fractions of schema 8 are computed once with big integers; lower
 // schemas use every 2nd, 4th, … of them. The numbers in Prometheus' own table differ from the nearest doubles by up to
-// four units in the last place. Since answers show all digits of the boundaries, these deviations are applied.
+// four units in the last place. Responses show all digits of the boundaries, so the same deviations are applied here.
 import { customBucketsSchema } from './histogram.ts'
 
 export const exponentialSchemaMin = -4
@@ -17,8 +17,8 @@ export function isExponentialSchema(schema: number): boolean {
 }
 
 /**
- * How far Prometheus' fractions are below the exact ones, in units of 2^-53. Each digit is one entry, and 2 stands for
- * 0.
+ * How far each of Prometheus' fractions is below the exact one, in units of 2^-53. There is one digit per fraction: the
+ * deviation plus 2.
  */
 const deviations =
   '2222223222322222223422333333333322322232233322332233213322332233' +

@@ -11,8 +11,8 @@ export const noBuckets = new Float64Array(0)
 const indexesOfSpans = new WeakMap<readonly Span[], Int32Array>()
 
 /**
- * The bucket index of each count, ascending. `length` is the number of counts; invalid spans never exceed it. Must not
- * be changed.
+ * The bucket index of each count, ascending. The result has at most `length` entries, even if the spans are invalid. It
+ * is cached, so it must not be changed.
  */
 function bucketIndexes(spans: readonly Span[], length: number): Int32Array {
   const known = indexesOfSpans.get(spans)
@@ -107,8 +107,9 @@ export function reduceSide(side: Side, from: number, to: number): Side {
 }
 
 /**
- * Buckets in ascending order. The object is reused. inclusive: 0 (lower, upper], 1 [lower, upper), 2 (lower, upper), 3
- * [lower, upper].
+ * The buckets of a histogram in ascending order, as columns. The object is meant to be reused.
+ * `inclusive` says which bounds belong to a bucket: 0 (lower, upper], 1 [lower, upper), 2 (lower, upper), 3 [lower,
+ * upper].
  */
 export class BucketList {
   length = 0

@@ -5,8 +5,8 @@ import { noBuckets, polarities, reduceSide, sideCounts, sideOf, sideSpans, spans
 import type { SampleColumns } from './samples.ts'
 
 /**
- * Whether the counter was reset between `previous` and `current`. If the hint does not tell, this is the case if a
- * count fell, a populated bucket disappeared, the resolution rose, or the zero bucket shrank.
+ * Whether the counter was reset between `previous` and `current`. Unless the hint of `current` decides, it was reset if
+ * a count fell, a populated bucket disappeared, the resolution rose, or the zero bucket shrank.
  */
 export function detectReset(current: Histogram, previous: Histogram): boolean {
   if (current.counterReset === counterReset.reset) return true
@@ -63,6 +63,7 @@ function fellOnCommonBounds(current: Histogram, previous: Histogram): boolean {
   return false
 }
 
+/** The histogram's counts, added up into the coarser buckets of `bounds`, without compensation. */
 function plainSums(histogram: Histogram, bounds: Float64Array): Float64Array {
   const side = sideOf(histogram, 'positive')
   const own = histogram.customBounds ?? noBuckets

@@ -79,6 +79,7 @@ export function trimHistogram(histogram: Histogram, at: number, keepBelow: boole
   return compact(out)
 }
 
+/** The part of a bucket that is kept: its count, and the estimated mean of its observations. */
 type Part = Readonly<{ count: number; middle: number }>
 
 function splitZero(
@@ -115,7 +116,7 @@ function splitBucket(
     : { count: count - below, middle: middle(at, upper, positive, custom) }
 }
 
-/** Handles a bucket without a bound. Since the distribution in it is unknown, it usually stays or goes as a whole. */
+/** Splits a bucket with an infinite bound. Its distribution is unknown, so it is usually kept or dropped as a whole. */
 function splitInfinite(lower: number, upper: number, count: number, at: number, keepBelow: boolean): Part {
   const finite = (x: number): number => (x === Infinity || x === -Infinity ? 0 : x)
   if (lower === -Infinity) {

@@ -7,7 +7,7 @@ export type HttpClientOptions = Readonly<{
   oauth2?: OAuth2Options
   tls?: TlsOptions
   proxyUrl?: string
-  /** Hosts without a proxy. With `proxyFromEnvironment`, in addition to those of the environment. */
+  /** Hosts that are reached without the proxy. With `proxyFromEnvironment`, they add to those of the environment. */
   noProxy?: string
   proxyFromEnvironment?: boolean
   proxyConnectHeader?: Readonly<Record<string, readonly string[]>>
@@ -17,7 +17,7 @@ export type HttpClientOptions = Readonly<{
   enableHttp2: boolean
   /** Uses HTTP/2 without TLS, as gRPC does. The server must support it. */
   http2Clear?: boolean
-  /** Each connection uses any one of the addresses of the name. */
+  /** Each new connection picks any one of the addresses that the host name resolves to. */
   roundRobinDns?: boolean
   /** Limits that are stricter than the client's own. */
   connections?: ConnectionLimits
@@ -87,8 +87,8 @@ export type OAuth2Options = Readonly<{
 export const defaultHttpClientOptions: HttpClientOptions = { followRedirects: true, enableHttp2: true }
 
 /**
- * The proxy of the environment. Metadata services of clouds are asked without a proxy, because they would answer about
- * the proxy's machine.
+ * Uses the proxy that the environment names. Metadata services of clouds are excluded, because through a proxy they
+ * would describe the proxy's machine.
  */
 export const environmentProxy = {
   proxyFromEnvironment: true,
@@ -101,7 +101,7 @@ export function orEnvironmentProxy(options: HttpClientOptions): HttpClientOption
   return namesProxy ? options : { ...options, ...environmentProxy }
 }
 
-/** Options for requests to clouds without options of their own, like those of the clouds' own libraries. */
+/** Options for requests to clouds whose section has no HTTP options. They match the defaults of the clouds' SDKs. */
 export const cloudHttpClientOptions: HttpClientOptions = { ...defaultHttpClientOptions, ...environmentProxy }
 
 /** Credentials for signing requests to AWS. Empty values are taken from the environment. */
@@ -116,6 +116,6 @@ export type SigV4Options = Readonly<{
   sessionName: string
   tags: Readonly<Record<string, string>>
   useFipsStsEndpoint: boolean
-  /** '' = aps. */
+  /** The service that requests are signed for; '' means `aps`, Amazon Managed Service for Prometheus. */
   serviceName: string
 }>

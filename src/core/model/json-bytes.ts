@@ -24,6 +24,7 @@ export class JsonBytes {
   at = 0
   readonly #pages: PageSource
   readonly #parts: Uint8Array[] = []
+  /** The number of bytes written to earlier pages. */
   #before = 0
   constructor(pages: PageSource = plainPage) {
     this.#pages = pages
@@ -97,11 +98,11 @@ export class JsonBytes {
     this.at = at
   }
 
-  /** Appends a text that was made once for many uses. */
+  /** Appends a text that `readyText` has encoded once for many uses. */
   ready({ view: from, length }: ReadyText): void {
     this.room(length + readyOverrun)
     const { view, at } = this
-    // Eight bytes at a time. Valid UTF-8 is never NaN, whose bits may change (label-texts.ts)
+    // Copies eight bytes at a time, as floats. A NaN could lose bits, but valid UTF-8 is never NaN (label-texts.ts)
     for (let i = 0; i < length; i += 8) view.setFloat64(at + i, from.getFloat64(i, true), true)
     this.at = at + length
   }
@@ -171,7 +172,7 @@ export class JsonBytes {
       this.string(labels[i + 1]!)
     }
     this.byte(125)
-    // A text that is divided between two pages is kept next time
+    // A text that is divided between two pages is not cached now, but when it is next written
     if (known === 'wanted' && this.bytes === bytes) labelTexts.keep(labels, bytes, at, this.at)
   }
 
@@ -215,7 +216,7 @@ export class JsonBytes {
   }
 }
 
-/** A short text as bytes, which are followed by `readyOverrun` others. */
+/** A short text that is already encoded. `readyOverrun` bytes of padding follow it, so it can be copied in words. */
 export type ReadyText = Readonly<{ view: DataView; length: number }>
 const readyOverrun = 7
 
@@ -267,8 +268,8 @@ export function writeSample(bytes: Uint8Array, start: number, value: number): nu
       bytes[at++] = 34
       return at
     }
-    // Numbers with up to 6 decimals: if the value in millionths is a whole number below 10^15 that gives the same
-    // double, its digits are the shortest
+    // Fast path for up to 6 decimals: if the value in millionths is a whole number below 10^15 that converts back to
+    // the same double, then its digits are the shortest representation
     if (size < 1e9 && size >= 1e-6) {
       const millionths = Math.round(size * 1e6)
       if (millionths / 1e6 === size) {
@@ -313,8 +314,8 @@ function writeMillionths(bytes: Uint8Array, start: number, millionths: number): 
 const encoder = new TextEncoder()
 
 /**
- * Go has no short form for these two escapes. All escapes are matched, so that an escaped backslash is not taken for
- * the start of one.
+ * Converts `\b` and `\f`, for which Go has no short form. The caller passes every escape, so that an escaped backslash
+ * is not mistaken for the start of one of these.
  */
 function asGo(escape: string): string {
   return escape === '\\b' ? '\\u0008' : escape === '\\f' ? '\\u000c' : escape

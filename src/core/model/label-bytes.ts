@@ -49,7 +49,7 @@ export function hashBytes(bytes: Uint8Array, start: number, end: number, seed = 
   return finishHash(h, k, end - start) >>> 0
 }
 
-/** The bits of `hashBytes` as a signed number, for which V8 makes no object. Faster, for callers that have a view. */
+/** Like `hashBytes`, but faster for callers that have a view. The result is signed, so V8 need not allocate it. */
 export function hashRange(view: DataView, start: number, end: number, seed: number): number {
   let h = seed | 0
   let i = start
@@ -81,7 +81,7 @@ function finishHash(hash: number, rest: number, length: number): number {
  * The hash that assigns a series to a shard.
  * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard, and a
  * replica tag (replica-tag.ts), so that both servers of an HA pair write to the same log.
- * The writer must have canonical label bytes.
+ * The argument must contain exactly the canonical label bytes of the series.
  */
 export function placementHash({ bytes, view, length: end }: ByteWriter): number {
   let h = 0

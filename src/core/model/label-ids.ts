@@ -18,8 +18,8 @@ export interface PartSet extends SeriesSet {
 }
 
 /**
- * An `idReader` may keep a table of ids with an entry for each text of its index. For as few series as this, looking up
- * each text is cheaper.
+ * An `idReader` may build a table with the id of each text in its index. For as few series as this, it is cheaper to
+ * look up each text.
  */
 export const fewSeries = 8
 

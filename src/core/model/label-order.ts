@@ -1,5 +1,5 @@
-// Sorts many label sets: groups them by their first text, sorts the groups, and continues within each group.
-// Texts repeat, so only a few have to be compared.
+// Sorts many label sets, like a radix sort on their names and values: groups them by their first text, sorts the
+// groups, and continues within each group with the next text. Texts repeat, so only a few have to be compared.
 import { labelTexts } from './label-texts.ts'
 import { compareLabels, compareText, type Labels } from './labels.ts'
 
@@ -7,12 +7,12 @@ import { compareLabels, compareText, type Labels } from './labels.ts'
 const compareMax = 24
 
 /**
- * The last lists of known label sets that were sorted. A query that is repeated gives the same objects again
- * (label-texts.ts).
+ * Caches the order of the last few lists. A repeated query returns the same label objects again (label-texts.ts), so
+ * lists are compared by identity.
  */
 const sortedBefore: { labels: readonly Labels[]; rows: Int32Array }[] = []
 const sortedBeforeMax = 4
-/** Shorter lists are sorted quickly. */
+/** Shorter lists are not cached, because sorting them is cheap. */
 const rememberedMin = 64
 
 /**

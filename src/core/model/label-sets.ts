@@ -20,7 +20,7 @@ export class LabelSets {
     this.#ids = ids
   }
 
-  /** Without the texts. */
+  /** Excludes the texts, which `LabelIds` counts. */
   get sizeBytes(): number {
     return this.#column.byteLength + this.#starts.byteLength + this.#hashes.byteLength + this.#table.byteLength
   }
@@ -123,7 +123,10 @@ export class LabelSetNumbers {
     return this.#number()
   }
 
-  /** Numbers only the values of some labels. An instance must use either `of`, or this with always the same names. */
+  /**
+   * Like `of`, but considers only the values of the labels in `names`. An instance must use either only `of`, or only
+   * this method with always the same names.
+   */
   ofValues(labels: Labels, names: readonly string[]): number {
     this.#list.length = 0
     for (let i = 0; i < names.length; i++) this.#push(labelValue(labels, names[i]!))

@@ -1,10 +1,10 @@
-// Keeps the JSON of label sets that answers contain repeatedly: dashboards ask for the same series every few seconds.
-// A label set never changes, so its JSON is found by the object itself. Only label sets that were announced with
-// `expect` are kept, because most others are made anew for each query.
+// Caches the JSON of label sets that recur in responses: dashboards query the same series every few seconds. A label
+// set never changes, so the object itself is the key. Only label sets that were announced with `expect` are cached,
+// because most others are created anew for each query.
 import { lengthen } from '../base/grow-column.ts'
 import type { Labels } from './labels.ts'
 
-/** Longer texts are not kept. They would not fit into one page of an answer. */
+/** Longer texts are not cached, because a cached text must fit into one page of a response. */
 const textLengthMax = 2048
 /** The copying loop reads and writes up to this number of bytes too many. */
 const overrun = 7
@@ -23,7 +23,7 @@ class LabelTexts {
   #bytes = new Uint8Array(0)
   #view = new DataView(this.#bytes.buffer)
 
-  /** Announces that a label set will be used by several answers. */
+  /** Announces that a label set will be used by several responses. */
   expect(labels: Labels): void {
     this.#texts.set(labels, 0)
   }
@@ -33,7 +33,8 @@ class LabelTexts {
   }
 
   /**
-   * Appends `{"name":"value",…}` if the text is known. Else returns whether it should be given to `keep` after writing.
+   * Appends `{"name":"value",…}` if the text is cached. Otherwise the caller must write the text itself, and if the
+   * result is 'wanted', pass it to `keep`.
    */
   write(labels: Labels, into: Output): 'written' | 'wanted' | 'unknown' {
     const text = this.#texts.get(labels)
@@ -44,8 +45,8 @@ class LabelTexts {
     into.room(length + overrun)
     const { view, at } = into
     const from = this.#view
-    // Eight bytes at a time. Valid UTF-8 is never NaN, whose bits may change: its last bytes are F0 7F or greater, and
-    // 7F cannot follow F0
+    // Copies eight bytes at a time, as floats. A NaN could lose bits, but valid UTF-8 never reads as NaN: the last two
+    // bytes of a NaN are F0 or greater and then 7F or FF, which UTF-8 does not allow
     for (let i = 0; i < length; i += 8) view.setFloat64(at + i, from.getFloat64(start + i, true), true)
     into.at = at + length
     return 'written'

@@ -149,8 +149,8 @@ export function labelsKey(labels: Labels): string {
 }
 
 /**
- * A key of the values of these labels. It is joined, because a concatenated string takes several times the memory of
- * its text.
+ * A Map key for the values of the labels in `names`. It is built by `join`, because a string built by `+` takes several
+ * times the memory of its text.
  */
 export function valuesKey(labels: Labels, names: readonly string[]): string {
   return names.length === 1 ? labelValue(labels, names[0]!) : labelsKey(names.map((name) => labelValue(labels, name)))

@@ -9,7 +9,7 @@ export function equals(name: string, value: string): Matcher {
 /** Caches the last key, because a query needs it for each block. Reusing the string also saves hashing it again. */
 let last: Readonly<{ matchers: readonly Matcher[]; key: string }> | null = null
 
-/** Equal only for the same matchers in the same order. The list must never change. */
+/** A key that is equal only for the same matchers in the same order. The list must never change. */
 export function matchersKey(matchers: readonly Matcher[]): string {
   if (last?.matchers === matchers) return last.key
   let key = ''

@@ -40,8 +40,8 @@ export interface CompiledMatcher {
 }
 
 /**
- * @throws PromhiveError BAD_REQUEST if the pattern of `=~` or `!~` is invalid: error parsing regexp: missing closing ):
- * `(a`
+ * @throws PromhiveError BAD_REQUEST if the pattern of `=~` or `!~` is invalid. The message is Go's, such as "error
+ * parsing regexp: missing closing ): `(a`".
  */
 export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const { name, kind, value } = matcher
@@ -80,7 +80,7 @@ export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
   return bytes
 }
 
-/** The numbers are rough sizes in bytes: of each text, each glob, and the matcher itself. */
+/** Estimates the memory of a pattern. The constants are rough sizes in bytes of a text, a glob and the matcher. */
 function measurePattern(source: string): number {
   const shape = regexShape(source)
   if (shape === null) return 2 * regexBytes(source)
@@ -244,7 +244,7 @@ function literalsTest(literals: readonly string[]): Test {
   return (text) => set.has(text)
 }
 
-/** Tests literals with wildcards between them. The first possible position of each literal is always the best one. */
+/** Tests literals with wildcards between them. Taking the first occurrence of each literal needs no backtracking. */
 function globTest({ literals, gaps }: Glob): Test {
   const count = literals.length
   if (count === 0) return gaps[0] === 'some' ? (text) => text !== '' : () => true

@@ -73,8 +73,8 @@ export function formatSampleValue(value: number): string {
 /**
  * strconv.ParseFloat(text, 64): decimal, hexadecimal with a `p` exponent, underscores between digits, `Inf`,
  * `Infinity` and `NaN` in any case.
- * Spaces are not allowed. @returns null if Go returns an error: invalid syntax, or a number that is too large for a
- * float64.
+ * Spaces are not allowed.
+ * @returns null if Go returns an error: invalid syntax, or a number that is too large for a float64.
  */
 export function parseGoFloat(text: string): number | null {
   if (plainDecimal.test(text)) {

@@ -8,7 +8,7 @@ import { PromhiveError, messageOf } from '../base/errors.ts'
 import { regexBytes } from '../base/memory/regex-size.ts'
 
 /**
- * Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted.
+ * Longest pattern in UTF-16 units. It equals the limit of a query's length, so every pattern in a query is accepted.
  */
 const regexLengthMax = 1 << 20
 
@@ -50,7 +50,8 @@ type RegexOptions = Readonly<{ anchored?: boolean; isTrusted?: boolean }>
 export function compileRegex(source: string, options: RegexOptions = {}): Regex {
   const anchored = options.anchored === true
   const known = remembered.get(keyOf(source, anchored))
-  // Many patterns of a large configuration never see a text, and would only push others out of the cache
+  // A pattern that is certainly valid is compiled only at its first use. Many patterns of a large configuration are
+  // never used, and would only push others out of the cache
   if (known !== undefined || isCertainlyValid(source)) return known ?? new Re2Regex(source, anchored, null)
   if (options.isTrusted !== true && regexBytes(source) > compileLimit.bytesMax)
     throw new PromhiveError(
@@ -75,8 +76,8 @@ const term = String.raw`(?:[\w:/ ;,=@.-]|\\[.dw])[*+?]?|\|`
 const usual = new RegExp(String.raw`^(?:${term}|\((?:${term})*\)[*+?]?)*$`)
 
 /**
- * Most patterns are. Compiling one takes much longer than this check, even milliseconds while the compiler's code is
- * new.
+ * A cheap check that recognizes most valid patterns. Compiling takes much longer, even milliseconds before V8 has
+ * optimized the compiler.
  */
 const isCertainlyValid = (source: string): boolean => source.length <= 500 && usual.test(source)
 

@@ -5,7 +5,7 @@ import { matchersKey, type Matcher } from './matcher.ts'
 import { compileMatchers } from './matching.ts'
 
 export type RetentionRule = Readonly<{
-  /** The selector as it was written, for people. A rule for all series has '', and no matchers. */
+  /** The selector as the user wrote it, for display. A rule for all series has '', and no matchers. */
   match: string
   matchers: readonly Matcher[]
   timeMs: number
@@ -13,7 +13,7 @@ export type RetentionRule = Readonly<{
 
 export type RetentionRules = Readonly<{
   rules: readonly RetentionRule[]
-  /** How long these rules must have been in force before they remove what earlier ones kept. */
+  /** How long these rules must have been in force before they remove samples that earlier rules kept. */
   delayMs: number
 }>
 
@@ -35,7 +35,7 @@ export function ruleFinder(rules: readonly Pick<RetentionRule, 'matchers'>[]): (
   }
 }
 
-/** The rules that spare their series a later, shorter rule. */
+/** The rules with matchers that are followed by a rule with a shorter time, and so may exempt their series from it. */
 export function longRules(rules: readonly RetentionRule[]): RetentionRule[] {
   return rules.filter(
     ({ matchers, timeMs }, i) => matchers.length > 0 && rules.slice(i).some((later) => later.timeMs < timeMs),
@@ -43,8 +43,8 @@ export function longRules(rules: readonly RetentionRule[]): RetentionRule[] {
 }
 
 /**
- * Whether every series that `inner` selects is also selected by `outer`. Patterns are not compared with each other, so
- * this may be false although it holds.
+ * Whether every series that `inner` selects is also selected by `outer`. Regular expressions are not compared with each
+ * other, so there may be false negatives.
  */
 export function selectsAllOf(outer: readonly Matcher[], inner: readonly Matcher[]): boolean {
   const narrower = compileMatchers(inner)

@@ -8,10 +8,12 @@ import type { Matcher } from './matcher.ts'
 /**
  * Samples of one series in columns, sorted by time. One object is reused for many series, so that nothing is allocated
  * for each sample.
- *   times   Float64Array  milliseconds since the epoch (integers)      values  Float64Array  staleness markers are recognized by `bits`
- *   histograms[i]  set if sample i is a native histogram (values[i] is then its sum or StaleNaN); null if there are no
- *                  histograms
- *   startTimes  Float64Array of start (created) times in ms, 0 = unknown; null if all are unknown
+ *
+ * - `times`: whole milliseconds since the epoch.
+ * - `values`: the float values. Staleness markers must be recognized by `bits`.
+ * - `histograms`: entry i is set if sample i is a native histogram, and `values[i]` is then its sum or StaleNaN. Null
+ * if there are no histograms.
+ * - `startTimes`: start (created) times in ms, 0 = unknown. Null if all are unknown.
  */
 export class SampleColumns {
   length = 0
@@ -79,7 +81,7 @@ export class SampleColumns {
     if (this.startTimes !== null) this.startTimes[i] = startTime
   }
 
-  /** Sets how many samples the one at `index` stands for. */
+  /** Sets how many raw samples the one at `index` stands for. */
   weigh(index: number, weight: number): void {
     if (this.weights === null && weight === 1) return
     if (this.weights === null) {
@@ -92,13 +94,13 @@ export class SampleColumns {
 
 /** How many unused `SampleColumns` are pooled. A selector needs one, and merging the parts of its series another. */
 const sparesMax = 2
-/** Longer columns are left to the garbage collector. These take 512 KiB. */
+/** Longer columns are not pooled, but left to the garbage collector. Columns of this capacity take 512 KiB. */
 const spareCapacityMax = 1 << 15
 const spares: SampleColumns[] = []
 
 /**
- * Empty columns, of an earlier selector if possible. For a few series, allocating and growing them takes longer than
- * decoding.
+ * Returns empty columns, from the pool if possible. For a selector with few series, allocating and growing new ones
+ * takes longer than decoding.
  */
 export function takeColumns(): SampleColumns {
   return spares.pop() ?? new SampleColumns()
@@ -215,7 +217,7 @@ export interface SeriesSource {
 
 /** What the indexes say about the series that a selector finds. */
 export type SeriesOutline = Readonly<{
-  /** Their number in the head or block that has the most, whatever their times. It is 0 only if there are none. */
+  /** The number of series in the head or block that has the most, whatever their times. 0 only if there are none. */
   series: number
   /** True only if it is certain that none has a histogram in the range. */
   hasOnlyFloats: boolean

@@ -1,5 +1,5 @@
-// The part of all series, alerts and targets that one request may read or write: those whose labels pass all of some
-// matchers.
+// A scope restricts a request to the series, alerts and targets whose labels pass all of its matchers. It applies to
+// both reading and writing.
 import { escapeRegex } from '../base/escapes.ts'
 import { labelValue, metricNameLabel, quote, withLabel, type Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
@@ -23,8 +23,8 @@ export class Scope {
   }
 
   /**
-   * The labels under which written data is stored: it gets each missing label that has only one allowed value. Null if
-   * it is outside.
+   * The labels under which written data is stored: each missing label for which the scope has an `=` matcher is added.
+   * Null if the result is outside the scope.
    */
   assign(labels: Labels): Labels | null {
     let assigned = labels
@@ -47,7 +47,7 @@ export function narrowedSelector(selector: readonly Matcher[], scope: readonly M
   return isSelector ? [...selector, ...scope] : [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...scope]
 }
 
-/** The same for alternative selectors. An empty list stands for all series. */
+/** Like `narrowedSelector`, for each of several alternative selectors. An empty list stands for all series. */
 export function narrowedSelectors(
   selectors: readonly (readonly Matcher[])[],
   scope: readonly Matcher[],

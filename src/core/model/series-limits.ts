@@ -6,6 +6,7 @@ import { labelValue, quote, type Labels } from './labels.ts'
 export type LabelLimit = Readonly<{
   by: string
   seriesMax: number
+  /** Values of the label that have a limit of their own. */
   except: readonly (readonly [value: string, seriesMax: number])[]
   /** False: the series are only counted. */
   isEnforced: boolean
@@ -23,26 +24,26 @@ export const noSeriesLimits: SeriesLimits = { seriesMax: 0, labels: [] }
 export type ShardLimits = SeriesLimits & Readonly<{ shards: number; headBytesMax: number; accounting?: Accounting }>
 
 /**
- * How memory is counted. With 1, the default and all that release 0.2 knows, ended series never make room, and all
- * native histograms cost the same. Records name it, so that a replay after an upgrade, and the replicas of a hive
- * during one, refuse the same series.
+ * The version of the rules by which the memory of series is counted. Version 1 is the default, and the only one that
+ * release 0.2 knows: ended series never free their room, and all native histograms cost the same. Records carry the
+ * version, so that the same series are refused in a replay after an upgrade, and by all replicas during an upgrade.
  */
 export type Accounting = 1 | 2
 
-/** These stand in the place of a label name for the limits that concern all series. */
+/** Pseudo label names for `LimitCause.by`, for the two limits that concern all series. */
 export const byTotal = '__total__'
 export const byMemory = '__memory__'
 
 /**
- * The metric that most of some series belong to, its share of them from 0 to 1, and its label with the most values (''
- * for none).
+ * Where most of a set of series come from: the most frequent metric, its share of the series from 0 to 1, and the
+ * metric's label with the most values ('' for none).
  */
 export type SeriesSource = Readonly<{ metric: string; share: number; label: string }>
 
 /** The limit that has refused a series. With `byMemory`, the value is the series' job. */
 export type LimitCause = Readonly<{ by: string; value: string; seriesMax: number; source: SeriesSource | null }>
 
-/** For a series of which only the refusal is remembered. */
+/** The cause for a series that is known to be refused, when the limit that refused it is no longer known. */
 export const forgottenCause: LimitCause = { by: '', value: '', seriesMax: 0, source: null }
 
 /**
@@ -75,7 +76,10 @@ export function causeText(cause: LimitCause): string {
   return `${refused}${limitText(cause)}${cause.source === null ? '' : `; ${sourceText(cause.source)}`}`
 }
 
-/** Removes the source from a `causeText`, unless the limit is by one of these labels. Other texts are unchanged. */
+/**
+ * Removes the source from a `causeText`, because it may describe the series of other tenants. The source stays if the
+ * limit is by one of `ownLabels`. Other texts are unchanged.
+ */
 export function withoutSharedSource(text: string, ownLabels: readonly string[]): string {
   const isShared = text.startsWith(refused) && !ownLabels.some((label) => text.startsWith(`${refused}${label}=`))
   return isShared ? text.replace(/; about \d+ % of them are .*/s, '') : text
@@ -92,15 +96,15 @@ export function sourceOf(sample: readonly Labels[]): SeriesSource | null {
   for (const labels of series)
     for (let i = 0; i < labels.length; i += 2)
       values.set(labels[i]!, (values.get(labels[i]!) ?? new Set<string>()).add(labels[i + 1]!))
-  // In a small sample, the buckets of a histogram may outnumber the values of the label that multiplies them
+  // `le` ranks last: in a small sample, a histogram may have more buckets than the label at fault has values
   const rank = ([name, { size }]: [string, Set<string>]): number => (name === 'le' ? Math.min(size, 1.5) : size)
   const [most] = [...values].filter(([, { size }]) => size > 1).sort((a, b) => rank(b) - rank(a))
   return { metric, share: series.length / sample.length, label: most?.[0] ?? '' }
 }
 
 /**
- * Gives numbers from 1 on to the causes of refusals, so that a column can hold them. The oldest are forgotten. With
- * more causes than are kept, each refusal may take a new number, so numbers start over before they outgrow 31 bits.
+ * Numbers the causes of refusals from 1, so that a column can hold them. Only the newest `causesMax` are kept. With
+ * more causes than that, each refusal may take a new number, so numbers wrap around before they outgrow 31 bits.
  */
 export class CauseTable<T> {
   readonly #ids = new Map<string, number>()

@@ -9,12 +9,12 @@
  */
 export function ciphersAsInGo(suites: string, minVersion: 'TLS10' | 'TLS11' | 'TLS12' | 'TLS13' | ''): string {
   const isOld = minVersion === 'TLS10' || minVersion === 'TLS11'
-  // The level belongs to the list for older versions. Without a cipher for these, there is no such list
+  // The security level is part of the cipher list for TLS 1.2 and older. With only TLS 1.3 suites, that list is absent
   if (suites.split(':').every((suite) => suite.startsWith('TLS_'))) return suites
   return `${suites}:@SECLEVEL=${isOld ? 0 : 1}`
 }
 
-/** The context of a tls.Server. Node has no option for this setting. */
+/** The private context of a tls.Server. Node has no server option for accepting partial chains. */
 type WithContext = Readonly<{
   _sharedCreds?: Readonly<{ context?: Readonly<{ setAllowPartialTrustChain?: () => void }> }>
 }>

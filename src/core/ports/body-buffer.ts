@@ -11,17 +11,19 @@ import { freeColumn } from '../base/short-lived-columns.ts'
 const nothing = new Uint8Array(0)
 const acceptsAll = (): boolean => true
 
-/** Limits: number of free pieces, size of one piece, and size of all. Larger pieces are freed. */
+/** The most free pieces that are kept, the size of the largest one, and their total size. Larger pieces are freed. */
 const sparesMax = 8
 const spareBytesMax = 32 << 20
 const allSparesBytesMax = 64 << 20
 /** After this number of bodies, pieces that none of them needed are dropped. */
 const roundBodies = 64
+/** The upper bound of `usualBytes`. */
 const usualBytesMax = 1 << 20
 
 /** The memory for all bodies of a thread. */
 export class BodyMemory {
   #spares: Uint8Array<ArrayBuffer>[] = []
+  /** The total size of `#spares`. */
   #held = 0
   #bodies = 0
   /** Size of the largest body in this round of bodies, and in the previous one. */
@@ -64,7 +66,10 @@ export class BodyMemory {
     return best >= 0 ? this.#remove(best) : new Uint8Array(bytes)
   }
 
-  /** @param used number of bytes that the body needed. */
+  /**
+   * Takes a piece back for reuse.
+   * @param used number of bytes that the body needed.
+   */
   give(piece: Uint8Array<ArrayBuffer>, used: number): void {
     this.#largest = Math.max(this.#largest, used)
     if (++this.#bodies >= roundBodies) {
@@ -100,9 +105,9 @@ export class BodyBuffer {
   /** The memory. Only the first `length` bytes are valid. Replaced when the buffer grows. */
   bytes: Uint8Array<ArrayBuffer> = nothing
   length = 0
-  /** Asked with the size of the body as it arrives, compressed or not. False makes the request fail with TOO_LARGE. */
+  /** Called with the size so far as the body arrives, compressed or not. False fails the request with TOO_LARGE. */
   accepts: (bytes: number) => boolean = acceptsAll
-  /** True: gets a compressed body as it was sent, so that its owner can decompress it piece by piece. */
+  /** If true, a compressed body is stored as it was sent, so that the buffer's owner can decompress it in pieces. */
   readonly takesCompressed: boolean = false
 
   constructor(memory: BodyMemory | null = null) {

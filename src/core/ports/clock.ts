@@ -25,8 +25,8 @@ export function untilMark(clock: Clock, everyMs: number): number {
 }
 
 /**
- * Moves the end of a delay to the nearest whole second of the wall clock, where polls share one wake-up. Shorter delays
- * stay.
+ * Adjusts a delay so that it ends at the nearest whole second of the wall clock, where polls share one wake-up. Delays
+ * below a second are unchanged.
  */
 export function untilSecond(clock: Clock, delayMs: number): number {
   const nowMs = clock.nowMs()

@@ -8,8 +8,8 @@ export interface Compute {
   /** The CPU time that all threads of the process have used. */
   cpuMs(): number
   /**
-   * Starts threads that load a program now, for workers that are started later. Resolves when they have loaded it, with
-   * a function that ends those that have not been used. Inline workers need no preparation.
+   * Starts threads that load a program in advance, for workers that are started later. Resolves when they have loaded
+   * it, with a function that ends the threads that no worker has used. Inline workers need no preparation.
    */
   prepare?(entry: WorkerEntry, count: number): Promise<() => void>
   /**

@@ -1,16 +1,18 @@
-// Decides whether work may write to a disk. A full disk ends all scrapes, and with them the alerts, so its last part is
-// reserved for new samples and the state of alerts. These never ask for room; everything else that writes much does.
+// Decides whether work may write to a disk. A full disk ends all scrapes, and with them the alerts. So the last part of
+// the disk is reserved for new samples and the state of alerts. Those two are written without a check. All other large
+// writes must check here first.
 //
-// The reserve is no fixed barrier, because a disk that is already inside it would then fill with unmerged blocks. Work
-// may instead take a share of the free space, whose size depends on the kind of work.
+// The reserve is not a hard limit: a disk that is already using its reserve could then never merge blocks, and would
+// fill up with unmerged ones. Instead, work may always take a share of the free space, which depends on the kind of
+// work.
 import { PromhiveError } from '../base/errors.ts'
 import { stepsWhile, type Steps } from '../base/steps.ts'
 import type { Disk, DiskSpace } from './disk.ts'
 
 const reserveShare = 0.1
-/** On a large disk, a fixed share would hold up merges while there is still room for weeks. */
+/** Caps the reserve. On a large disk, a fixed share would hold up merges while there is still room for weeks. */
 const reserveBytesMax = 2 ** 30
-/** On a network file system, each check is a request to its server. */
+/** `withinRoom` checks only after this many steps, because on a network file system each check is a request. */
 const stepsPerCheck = 8
 
 const mostPercent = 90
@@ -18,13 +20,13 @@ const smallPercent = 5
 
 /** The percentage of the free space that work may take even if that reaches into the reserve. */
 const percentByKind = {
-  /** Frees what it has read, or removes what it has written: a merge, a conversion, the cleaning of tombstones. */
+  /** Work that frees its input or removes its output: a merge, a conversion, the cleaning of tombstones. */
   rewrite: mostPercent,
-  /** Retention and repairs wait for it: an upload, or a download that replaces local files. */
+  /** Work that retention and repairs wait for: an upload, or a download that replaces local files. */
   transfer: mostPercent,
-  /** An operator waits for it: a snapshot, a backup, an export. */
+  /** Work that an operator waits for: a snapshot, a backup, an export. */
   order: mostPercent,
-  /** Keeps its space for good, and can wait: an import, a new replica, a merge of blocks that have other links. */
+  /** Work that takes space permanently, and can wait: an import, a new replica, a merge of hard-linked blocks. */
   addition: smallPercent,
 } as const
 
@@ -38,7 +40,7 @@ export function reserveBytes(totalBytes: number): number {
   return Math.min(Math.ceil(totalBytes * reserveShare), reserveBytesMax)
 }
 
-/** The decision: how much of the free space this kind of work must leave. */
+/** How much of the free space this kind of work must leave free. */
 export function keptBytes({ freeBytes, totalBytes }: DiskSpace, kind: WorkKind): number {
   return Math.min(reserveBytes(totalBytes), Math.floor((freeBytes * (100 - percentByKind[kind])) / 100))
 }
@@ -68,8 +70,8 @@ export function checkRoom(disk: MeasuredDisk, directory: string, work: DiskWork)
 }
 
 /**
- * The room of one piece of work that writes in several parts. What it must leave is decided once, at its start:
- * otherwise each part would take its share of the rest, until nothing is left.
+ * Checks the disk space for work that writes in several parts. The space that it must leave free is decided once, at
+ * its start. Otherwise each part would take its share of what remains, until nothing is left.
  */
 export class Room {
   readonly #disk: MeasuredDisk
@@ -96,8 +98,8 @@ export function freeBytesOf(disk: MeasuredDisk, directory: string): number {
 }
 
 /**
- * Runs steps that remove their files when they are cancelled. Throws like `checkRoom`, also in between, because the
- * estimate may be too low and other threads write too.
+ * Runs steps while the disk has room for them. Throws like `checkRoom`, at the start and also between steps, because
+ * the estimate may be too low and other threads write too. The steps must remove their files when they are cancelled.
  */
 export function* withinRoom<T>(disk: MeasuredDisk, directory: string, work: DiskWork, steps: Steps<T>): Steps<T> {
   checkRoom(disk, directory, work)

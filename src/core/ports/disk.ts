@@ -43,7 +43,7 @@ export interface Disk {
   lock(path: string): DiskLock
   /** Disks that are always local lack this method. */
   isOnNfs?(path: string): boolean
-  /** Of the file system with this path. Null if it reports no sizes, as ramfs and some network file systems do. */
+  /** The space of the file system with this path. Null if it reports no sizes, like ramfs and some network ones. */
   space(path: string): DiskSpace | null
   /** What `du` counts for one entry; a symbolic link is not followed. Disks in memory lack this method. */
   allocation?(path: string): Allocation
@@ -162,7 +162,7 @@ export async function replaceFileAsync(
   return file
 }
 
-/** On a full disk, an incomplete draft would take the last free bytes. */
+/** Removes the draft after a failure. On a full disk, it would otherwise keep the last free bytes. */
 function discardDraft(disk: Disk, draft: string, file: DiskFile): void {
   try {
     file.close()
@@ -173,7 +173,7 @@ function discardDraft(disk: Disk, draft: string, file: DiskFile): void {
 }
 
 /**
- * Like `exists`, but false without permission. Services often may not read default places, such as the home directory.
+ * Like `exists`, but false without permission. A service often may not read default paths in the home directory.
  */
 export const hasOptionalFile = (disk: Pick<Disk, 'exists'>, path: string): boolean =>
   ifUsable(() => disk.exists(path)) === true

@@ -4,7 +4,7 @@ import type { Http } from './http.ts'
 import type { Account, Systemd } from './systemd.ts'
 
 /**
- * A machine, as the commands see it that set up its services. Adapters: node/host.ts, and test/support/host/machine.ts.
+ * A machine, for the commands that set up its services. Adapters: node/host.ts, and test/support/host/machine.ts.
  */
 export interface Host {
   /** The prefix of well-known paths such as /etc/promhive: '' on a real machine, and a temporary directory in tests. */

@@ -48,7 +48,6 @@ export function isUnsent(thrown: unknown): boolean {
 const redirectsMax = 10
 const redirectStatuses: ReadonlySet<number> = new Set([301, 302, 303, 307, 308])
 
-/** Whether a status is a redirect. */
 export function isRedirect(status: number): boolean {
   return redirectStatuses.has(status)
 }
@@ -110,7 +109,7 @@ const sensitive: ReadonlySet<string> = new Set([
   'proxy-authenticate',
 ])
 
-/** A flat list of names and values, and whether it has certain headers. */
+/** `list` has names and values alternately. `authorized` and `host` say whether it has Authorization and Host. */
 export type RequestHeaders = { list: string[]; authorized: boolean; host: boolean }
 
 /**

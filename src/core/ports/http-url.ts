@@ -1,10 +1,11 @@
 // Parses URLs without changing their hosts. JavaScript's URL class changes hosts like a browser: `010.0.0.1` becomes
-// 8.0.0.1, and `4711` becomes 0.0.18.103. It refuses `node.1`, and IPv6 addresses with a zone. Credentials would go to
-// another machine. For Prometheus' HTTP client, and so for this one, all hosts except IP addresses in their usual form
-// are names that have to be looked up.
+// 8.0.0.1, and `4711` becomes 0.0.18.103, so credentials would go to another machine. It also refuses `node.1`, and
+// IPv6 addresses with a zone. In Prometheus' HTTP client, and so in this one, every host that is not an IP address in
+// its usual form is a name to be looked up.
 
 /**
- * End of the name that replaces such a host in a URL object. The name has the host in hexadecimal, and cannot exist.
+ * A host that the URL class would change or refuse is replaced by a stand-in: the host in hexadecimal, followed by this
+ * suffix. No such name can exist.
  */
 const standInEnd = '.as-written.invalid'
 
@@ -30,7 +31,7 @@ export function parseHttpUrl(text: string, base?: URL): URL | null {
   )
 }
 
-/** The original host for a replacement name; returns other names unchanged. */
+/** The original host of a stand-in name. Other names are returned unchanged. */
 function realHost(name: string): string {
   return name.endsWith(standInEnd) ? Buffer.from(name.slice(0, -standInEnd.length), 'hex').toString() : name
 }
@@ -62,8 +63,8 @@ function withHost(url: URL | null): URL | null {
 }
 
 /**
- * The name for the system's resolver. Like C programs, it treats `4711` and `0x7f.1` as addresses. A dot at the end
- * makes them names.
+ * The name to pass to the system's resolver. The resolver would take `4711` and `0x7f.1` for IP addresses, so a dot is
+ * appended to such hosts, which makes them names.
  */
 export function nameToResolve(host: string): string {
   return /^(?:0x[0-9a-f]*|\d+)(?:\.(?:0x[0-9a-f]*|\d+)){0,3}$/i.test(host) && !ipv4.test(host) ? `${host}.` : host

@@ -12,13 +12,13 @@ export interface Mail {
   send(mail: OutgoingMail, server: MailServer, signal: Cancellation): Promise<UnreachedRecipients>
 }
 
-/** Addresses that the server has refused for good (5xx), and for now (4xx). */
+/** Addresses that the server has refused permanently (5xx), and temporarily (4xx). */
 export type UnreachedRecipients = Readonly<{ refused: readonly string[]; deferred: readonly string[] }>
 
 export type MailFailure = Readonly<{
   /** Set if the server has accepted no recipient. */
   recipients?: UnreachedRecipients
-  /** The server has read the mail, and refused it for good. */
+  /** True if the server has read the mail's content, and refused it permanently. */
   isContent?: boolean
 }>
 

@@ -12,7 +12,7 @@ const partitions: readonly (Partition & Readonly<{ regions: RegExp }>)[] = [
   { regions: /^us-isof-/, domain: 'csp.hci.ic.gov', dualStackDomain: 'api.aws.hci.ic.gov' },
 ]
 
-/** In GovCloud, the ordinary hosts of these services comply with FIPS, and there are no others for IPv4. */
+/** In GovCloud, the ordinary hosts of these services comply with FIPS, so there is no `-fips` host for IPv4 only. */
 const alwaysFipsInGovCloud = ['ec2', 'elasticache', 'kafka', 'rds', 'sns', 'sts']
 
 /** `isDualStack`: reachable by IPv4 and IPv6. */

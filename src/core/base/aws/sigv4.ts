@@ -42,7 +42,7 @@ export function signRequest(
   const query = Array.from(url.searchParams, ([name, value]) => ({ name: escaped(name), value: escaped(value) }))
     .sort((a, b) => ((a.name === b.name ? a.value < b.value : a.name < b.name) ? -1 : 1))
     .map(({ name, value }) => `${name}=${value}`)
-  // The path as it is sent is escaped once more, except for S3
+  // The path is already escaped in the URL. S3 signs it escaped once, and all other services sign it escaped twice
   const inPath = scope.service === 's3' ? (part: string): string => escaped(decodeURIComponent(part)) : escaped
   const canonical = [
     request.method,

@@ -1,6 +1,6 @@
 /**
- * Groups parts in their order. Each batch but the last has at least `bytesMin`. Takes no part before its batch is
- * requested.
+ * Groups parts into batches, in order. Each batch but the last has at least `bytesMin`. `parts` is read lazily, one
+ * batch at a time.
  */
 export function* byteBatches(parts: Iterable<Uint8Array>, bytesMin: number): Generator<Uint8Array[]> {
   const batch: Uint8Array[] = []

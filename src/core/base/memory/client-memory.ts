@@ -4,8 +4,8 @@
 /** Each limit as a fraction of the process' memory limit. */
 const parts = {
   /**
-   * The bodies of all requests at one address, and what they are parsed into. Also one query or pattern while it is
-   * compiled.
+   * The bodies of all requests to one listen address, and their parsed form. The same limit applies to compiling one
+   * query or pattern.
    */
   requests: 1 / 5,
   /** Pushed metrics in `promhive serve`. */

@@ -24,7 +24,7 @@ const runtimeBytes = 120 << 20
 
 /** @param limitBytes Infinity: no limit. */
 export function memoryBudget(limitBytes: number): MemoryBudget {
-  // A limit below twice the runtime's size cannot be kept anyway, and must still leave something to work with
+  // A limit below twice the runtime's size cannot be met anyway. Leave half of it for data, so that work can go on
   const runtime = Math.min(runtimeBytes, Math.floor(limitBytes / 2))
   const share = (part: number): number => Math.floor((limitBytes - runtime) * part)
   return {
@@ -42,7 +42,7 @@ const natsBytesMin = 64 << 20
 
 /**
  * Divides the limit of a node between its process and the NATS server that it runs, which is in the same control group.
- * Any node may have to run one later, when its head cannot shrink any more, so all nodes leave this room.
+ * All nodes leave this room, because any node may have to run NATS later, and cannot shrink its head then.
  */
 export function divideWithNats(limitBytes: number): Readonly<{ nodeBytes: number; natsBytes: number }> {
   if (limitBytes === Infinity) return { nodeBytes: Infinity, natsBytes: Infinity }

@@ -1,9 +1,9 @@
-// Estimates what the plan of a query takes while it runs. The parser limits one query, but only the edge sees all that
-// run together.
+// Estimates the memory of a query's plan while the query runs. The parser limits each query alone. This estimate lets
+// the HTTP server limit the sum over all running requests.
 import { limits } from '../limits.ts'
 import { expansionBytes } from './regex-size.ts'
 
-/** An operator with the selector that may follow it, in the syntax tree, the plan and the orders for the shards. */
+/** Memory of one operator and the selector after it: in the syntax tree, the plan and the requests to the shards. */
 const operandBytes = 6_000
 /** Strings are matched so that their content is skipped. */
 const stringOrOperator =

@@ -1,13 +1,16 @@
 // Estimates the memory of a regular expression without compiling it. RE2 copies what is repeated, so `a{1000}` takes as
 // much as a thousand characters, and a class such as `\pL` has hundreds of ranges.
 
-/** For one instruction, with the garbage of compiling it. */
+/** Memory of one compiled instruction, including the garbage of compiling it. */
 const instructionBytes = 500
-/** A run of plain characters is one node of the syntax tree. Lists of hosts or pods have little else. */
+/**
+ * A plain character costs less, because a run of them is one node of the syntax tree. Lists of hosts or pods consist
+ * mostly of such characters.
+ */
 const literalBytes = 200
 /** The fixed cost of each pattern. */
 const patternBytes = 6_000
-/** What a Unicode class weighs, in instructions. */
+/** The cost of a Unicode class, in instructions. */
 const unicodeClassSize = 50
 /** RE2 refuses more repetitions, also nested ones. */
 const repetitionsMax = 1_000

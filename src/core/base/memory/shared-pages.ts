@@ -1,5 +1,5 @@
-// Pages of memory that one thread fills and another reads. They are reused, so that answers pass between threads
-// without copies and without work for the garbage collector.
+// Pages of shared memory that one thread fills and another reads. They are reused, so that responses pass between
+// threads without copies and without work for the garbage collector.
 //
 //   page  SharedArrayBuffer   ┌ state <i32>: 0 free, 1 in use │ … │ data from byte 64 ┐
 //

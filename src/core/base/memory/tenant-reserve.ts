@@ -1,5 +1,5 @@
-// Alerts, silences, pushed metrics and saved documents each have one limit of memory for all tenants. Its last part is
-// a reserve, so that one tenant cannot block others.
+// Alerts, silences, pushed metrics and saved documents each have one memory limit for all tenants. The last 5% of it
+// are reserved for tenants that use little, so that one tenant cannot block the others.
 
 const reservedShare = 0.05
 /** A tenant may use the reserve while it holds at most this share of the limit. */

@@ -1,7 +1,7 @@
-// Estimates from the bytes of a text how much memory it takes once it is parsed. Its size says little: three bytes of
-// YAML can take two kilobytes. So the characters that begin or separate values have weights. The weights are measured
-// growth of the process, with garbage. request-memory.resources.test.ts checks them from both sides: with the worst
-// known texts, and with the largest requests of real clients.
+// Estimates how much memory a text takes once it is parsed. Its length says little: three bytes of YAML can take two
+// kilobytes. So each character that begins or separates values has a weight. The weights are the measured growth of the
+// process, including garbage. request-memory.resources.test.ts checks that they are high enough for the worst known
+// texts, and low enough for the largest requests of real clients.
 
 /** Returns bytes of memory. */
 export type TextCost = (text: Uint8Array) => number
@@ -86,7 +86,7 @@ function formCost(text: Uint8Array): number {
 export const parsingCosts = {
   form: formCost,
   multipartForm: weights(5, { '%({[,': 400, '\n': 200 }),
-  /** It is parsed in pieces, so only its form as protobuf and its samples stay. */
+  /** OTLP's JSON is parsed in pieces, so only its conversion to protobuf and its samples stay in memory. */
   otlpJson: jsonWeights(1.5, { ',': 25 }),
   alerts: jsonWeights(4, { '{': 300, '[:': 150, ',': 50 }),
   /**

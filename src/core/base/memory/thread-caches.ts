@@ -45,9 +45,9 @@ export class CacheAllowance {
   }
 }
 
-/** The allowances if memory is plentiful. */
+/** The size of each kind of cache if memory is plentiful. */
 export const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
-/** The minimum, which a small server's rules and dashboards need. It is part of the budget's fixed overhead. */
+/** The minimum sizes, which a small server's rules and dashboards need. They count as the budget's fixed overhead. */
 const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }
 
 export const threadCaches = {
@@ -57,9 +57,9 @@ export const threadCaches = {
   results: new CacheAllowance(usualBytes.results),
   /** The series that selectors have found in blocks, and their unions. */
   selections: new CacheAllowance(usualBytes.selections),
-  /** For the strings that a head has made of its label values. */
+  /** Limits the strings that a head has decoded from its label values. */
   labelValueBytesMax: Infinity,
-  /** For each pool of buffers that wait for the next scrape or request. */
+  /** Limits each pool of unused buffers that are kept for the next scrape or request. */
   spareBytesMax: usualBytes.spare,
 }
 

@@ -88,7 +88,10 @@ export class ThreadMemory {
     this.limitGarbage()
   }
 
-  /** For steps that read a whole block. They cannot wait for a shortage, which is measured only while queries run. */
+  /**
+   * Limits buffer growth after each step, for work that reads a whole block. Unlike `limitBuffers`, it does so even if
+   * the pool reports no shortage, because shortages are measured only while queries run.
+   */
   *limitingBuffers<T>(steps: Steps<T>): Steps<T> {
     const result = yield* stepsWhile(steps, () => {
       this.#limitBufferGrowth()

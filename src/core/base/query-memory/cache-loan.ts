@@ -1,5 +1,5 @@
-// Lends memory that the head and the queries leave unused to the caches of a storage worker. Under a small limit, their
-// own share does not hold the index pages of one dashboard, while most of the head's share is free.
+// Lends memory that the head and the queries leave unused to the caches of a storage worker. Under a small limit, the
+// caches' own share cannot hold the index pages of one dashboard, while most of the head's share is free.
 //
 // The loan falls as soon as the memory is needed, but rises only about once a minute. Otherwise a cache would be filled
 // and emptied again for each large query.

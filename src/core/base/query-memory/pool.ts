@@ -1,7 +1,7 @@
 // Counts the memory of all running queries in shared memory, so that any thread can reserve more without sending a
 // message.
 //
-//   cells (Int32, sizes in KiB)   ┌ granted to all │ someone waits │ room in the process │ worker … │ slot … ┐
+//   cells (Int32, sizes in KiB)   ┌ granted to all │ any query waits │ room in the process │ worker … │ slot … ┐
 //   cells of one worker           ┌ its head │ borrowed by its caches ┐
 //   slot of one query             ┌ granted │ used │ wanted │ priority ┐
 //
@@ -32,15 +32,15 @@ const used = 1
 const wanted = 2
 const priority = 3
 const slotCells = 4
-/** The limit if there is none; sums of two such sizes fit into a cell. */
+/** Stands for "no limit". It is small enough that the sum of two such sizes fits into a cell. */
 const kibMax = 2 ** 30 - 1
 
 /**
- * The share of the pool that one query of a client may have. The next is larger, so that it need not wait until no
- * other one runs.
+ * The share of the pool that one query of a client may have. `largeShare` is higher, so that a query of this size need
+ * not wait until no other one runs.
  */
 const singleShare = 0.8
-/** The shares of the pool that large and small queries of clients may fill. The rest is kept for rules. */
+/** The shares of the pool up to which clients' large and small queries get memory. The rest is kept for rules. */
 const largeShare = 0.85
 const smallShare = 0.9
 /** A query of up to this share of the pool is small, and does not queue behind large ones. */
@@ -113,8 +113,8 @@ export class MemoryPool {
   }
 
   /**
-   * Records how much memory the process has for queries, as measured, including what they have reserved. What caches
-   * have borrowed is added, because they give it back.
+   * Records the measured memory that the process has for queries, including what they have reserved. Memory that caches
+   * have borrowed is added, because they give it back. The cell is 0 until the first measurement.
    */
   setRoom(bytes: number): void {
     Atomics.store(this.#cells, roomCell, Math.max(1, kibOf(bytes + this.borrowedBytes)))
@@ -145,7 +145,7 @@ export class MemoryPool {
     Atomics.store(this.#cells, firstWorkerCell + worker * workerCells + borrowed, kibOf(bytes))
   }
 
-  /** While queries wait, small ones cannot grow large, because they would take every byte that becomes free. */
+  /** While queries wait, a client's small query may not grow large, or it would take the memory that they wait for. */
   setWaiting(isAnyWaiting: boolean): void {
     Atomics.store(this.#cells, waitingCell, Number(isAnyWaiting))
   }
@@ -163,7 +163,7 @@ export class MemoryPool {
     Atomics.sub(this.#cells, totalCell, Atomics.exchange(this.#cells, this.#at(slot) + granted, 0))
   }
 
-  /** Counts more memory as used. Returns false, and records what the query wanted in all, if the pool lacks it. */
+  /** Counts more memory as used. If the pool lacks it, records the total that the query wanted and returns false. */
   charge(slot: number, bytes: number): boolean {
     const cells = this.#cells
     const at = this.#at(slot)
@@ -208,6 +208,7 @@ export class MemoryPool {
     return this.#bytesAt(this.#at(slot) + wanted)
   }
 
+  /** Enlarges a slot's grant by `kib`, to `slotKib` in total, if the limits of the query and of the pool allow it. */
   #grant(slot: number, kib: number, slotKib: number): boolean {
     const cells = this.#cells
     const limitKib =

@@ -53,8 +53,8 @@ export class Reservation extends Cancel {
   }
 
   /**
-   * Runs work whose results go on to a thread that reserves memory for them itself. What any thread has reserved for
-   * this work then no longer counts, so that the results do not count twice.
+   * Runs work whose results are passed to a thread that reserves memory for them itself. Afterwards, everything that
+   * any thread has reserved during `work` is released, so that the results do not count twice.
    */
   async handOver<T>(work: () => Promise<T>): Promise<T> {
     const { pool } = this.#thread
@@ -86,7 +86,9 @@ export class Reservation extends Cancel {
     }
   }
 
-  /** Keeps the memory that is in use for the response. Releasing the hold cancels what still works for the query. */
+  /**
+   * Keeps the used memory reserved while the response is sent. Releasing the hold cancels the query's remaining work.
+   */
   keepForResponse(): ResponseHold {
     const release = this.retain()
     this.#thread.pool.trim(this.slot)

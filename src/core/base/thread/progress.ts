@@ -1,12 +1,12 @@
 // Shows other threads that this one makes progress, so that src/core/ports/node/stalls/ can tell slow from stuck.
 //
-// A turn of the event loop counts by itself. Synchronous work that may rightly take minutes calls `noteProgress`.
+// Every turn of the event loop counts as progress. Synchronous work that may take minutes must call `noteProgress`.
 
-/** The indexes of a thread's progress cells. The characters of `work` follow its length. */
+/** The indexes of a thread's progress cells. From `work` on, `workLength` cells hold the name of its current work. */
 export const cell = { progress: 0, isInDiskCall: 1, kernelThreadId: 2, isEnding: 3, workLength: 4, work: 5 } as const
 export const cellCount = 200
 
-// A built thread has a copy of this module in each of its bundles, and all must use the same cells
+// After the build, each bundle that a thread loads has its own copy of this module. All copies must share the cells
 const key = Symbol.for('promhive.progress')
 const thread = ((globalThis as { [key]?: { cells: Int32Array } })[key] ??= { cells: new Int32Array(cellCount) })
 
@@ -19,7 +19,7 @@ export function noteProgress(): void {
   thread.cells[cell.progress]!++
 }
 
-/** Brackets a blocking call of the file system, which may take any time. */
+/** Marks the start of a blocking call of the file system, which may take any time. `endDiskCall` marks its end. */
 export function beginDiskCall(): void {
   thread.cells[cell.isInDiskCall] = 1
 }
@@ -44,7 +44,7 @@ export function publishWork(kind: string, detail: string): void {
   noteProgress()
 }
 
-/** Notes a turn of the event loop, which has ended the published work. */
+/** Notes a turn of the event loop, which means that the work named by `publishWork` has ended. */
 export function noteIdle(): void {
   thread.cells[cell.workLength] = 0
   noteProgress()

@@ -7,7 +7,8 @@ let listener: ((kind: string, detail: string) => void) | null = null
 /**
  * To be called at the beginning of a callback that may take long, and of long work within one.
  * All work until the next call is attributed to it.
- * @param kind one of a few kinds, which becomes the label of a metric. @param detail identifies the work in the log.
+ * @param kind one of a few kinds, which becomes the label of a metric.
+ * @param detail identifies the work in the log.
  */
 export function noteWork(kind: string, detail = ''): void {
   publishWork(kind, detail)

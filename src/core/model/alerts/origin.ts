@@ -1,9 +1,9 @@
 import type { Labels } from '../labels.ts'
 
 /**
- * The state of an alert in its rule, for the embedded Alertmanager. That orders updates by `seenAtMs`, and stops
- * repeating an alert that the rule no longer confirms. Release 0.4 has no other record of an alert, and continues it
- * from these fields.
+ * The state of an alert in its rule, which is sent with the alert to the embedded Alertmanager. The Alertmanager orders
+ * updates by `seenAtMs`, and stops repeating an alert that the rule no longer confirms. Release 0.4 has no other record
+ * of an alert, and restores it from these fields.
  */
 export type AlertOrigin = Readonly<{
   /** Names the rule in the same way on all nodes. */

@@ -1,5 +1,5 @@
-// The way by which requests reach a server: directly, or through a proxy. Checks of connectivity must take this way
-// too. A machine may reach a server although its proxy is closed to it, and the other way round.
+// How requests reach a server: directly, or through a proxy. Connectivity checks must use the same route, because a
+// machine may be able to reach the server but not the proxy, or the reverse.
 import type { HttpClientOptions } from '../http-options.ts'
 import { parseAddress, type Address } from './address.ts'
 
@@ -9,12 +9,12 @@ export type ProxySettings = Pick<
   'proxyUrl' | 'noProxy' | 'proxyFromEnvironment' | 'proxyConnectHeader'
 >
 
-/** Plain data, which members send to a machine that joins. */
+/** Plain data, because the members of a hive send it to a machine that joins. */
 export type ServerRoute = Readonly<{
   server: Address
-  /** Selects the variable that names the proxy, and whether the proxy opens a tunnel. */
+  /** Decides which environment variable names the proxy, and whether the proxy opens a tunnel. */
   isHttps: boolean
-  /** Whether they apply to this server may depend on the environment of the machine. */
+  /** Whether these settings apply to the server may depend on the environment of the machine. */
   proxy: ProxySettings
 }>
 

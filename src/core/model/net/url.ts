@@ -85,7 +85,7 @@ function badEscape(text: string): string | null {
 
 /** Divides a URL around its `user:password@`. Null if it has none. The scheme may be missing. */
 function splitAtUserinfo(text: string): Readonly<{ before: string; userinfo: string; after: string }> | null {
-  // A whole URL in a setting for a host becomes `https://http//user:password@host`
+  // The prefix may have two schemes: a whole URL in a setting for a host becomes `https://http//user:password@host`
   const before = /^\s*(?:[a-z][a-z0-9+.-]*:)?\/\/(?:[\w.-]+\/\/)?/i.exec(text)?.[0] ?? ''
   const rest = text.slice(before.length)
   const authority = rest.split(/[/?#]/, 1)[0]!
@@ -103,7 +103,7 @@ export function redactUrl(text: string): string {
   return shown.replace(/(?<=[?&]sig=)[^&#]+/g, 'xxxxx')
 }
 
-/** Removes the user too, which may be a token. */
+/** Removes `user:password@` from a URL. Unlike `redactUrl`, it also removes the user, which may be a token. */
 export function withoutCredentials(text: string, replacement = ''): string {
   const url = splitAtUserinfo(text)
   return url === null ? text : url.before + replacement + url.after
@@ -119,10 +119,10 @@ export function machineOf(url: string): string {
   return isLoopbackUrl(url) ? 'localhost' : (URL.parse(url)?.hostname ?? url)
 }
 
-/** Whether a scrape asks a prober, which reports on its `target`. */
+/** Whether a scrape URL has a `target` parameter, as for the blackbox exporter, which reports on that target. */
 export const isProbeUrl = (url: string): boolean => /[?&]target=/.test(url)
 
-/** Whether a probe's `target` is on the prober's own machine. That may be a URL, `host:port` or a bare host. */
+/** Whether a probe's `target` is on the prober's own machine. The target may be a URL, `host:port` or a bare host. */
 export function probesLoopback(url: string): boolean {
   const target = URL.parse(url)?.searchParams.get('target') ?? ''
   return target === '::1' || isLoopbackUrl(target.includes('://') ? target : `tcp://${target}`)

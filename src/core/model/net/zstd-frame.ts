@@ -3,13 +3,13 @@ import type { ByteReader } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
 const frameMagic = 0xfd2fb528
-/** Its lowest four bits may have any value. */
+/** The magic number of a skippable frame. The lowest four bits may have any value. */
 const skippableMagic = 0x184d2a50
 const runLengthBlock = 1
 
 /**
- * The next frame (RFC 8878 §3.1). Throws DECODE if it is incomplete. Node's decompressor ignores all frames but the
- * first, and that of Node 22 accepts a truncated one.
+ * Reads the next frame (RFC 8878 §3.1). Throws DECODE if it is incomplete. This is needed because Node's decompressor
+ * ignores all frames but the first, and that of Node 22 accepts a truncated one.
  */
 export function readZstdFrame(reader: ByteReader): Uint8Array {
   const start = reader.position

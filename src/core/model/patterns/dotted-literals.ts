@@ -1,13 +1,14 @@
-// Tests alternatives that are literals but for single dots, such as `ip-10-0-1-7.ec2.internal`. Programs put thousands
-// of host names into a pattern without escaping them, and RE2 would spend most of a query's time on compiling it.
+// Tests alternatives of a regular expression that are literals except for single dots, such as
+// `ip-10-0-1-7.ec2.internal`. Programs put thousands of host names into a pattern without escaping them, and RE2 would
+// spend most of a query's time on compiling it.
 //
-// Alternatives with their dots in the same places form a group. A value takes one lookup in each group of its length,
-// without the characters at those places.
+// Alternatives with their dots at the same positions form a group. To test a value, each group of the value's length
+// removes the characters at these positions, and looks up the rest in a set.
 
 /** The texts around the dots of an alternative: `a.b..` is ['a', 'b', '', '']. */
 export type DottedLiteral = readonly string[]
 
-/** `lengths`: those of the texts around the dots. `keys`: each alternative without its dots. */
+/** `lengths`: the lengths of the texts around the dots. `keys`: each alternative without its dots. */
 export type DottedGroup = Readonly<{ lengths: readonly number[]; keys: readonly string[] }>
 
 export function groupByDots(alternatives: readonly DottedLiteral[]): DottedGroup[] {

@@ -31,7 +31,7 @@ export type Shape = Readonly<{
 
 /** The most globs in a shape. Prefixes do not count, because they are tested together. */
 const globsMax = 4096
-/** Beyond these limits, a pattern is left to RE2. This one is for the alternatives of one `a|b|…`, once expanded. */
+/** Limit of the alternatives of one `a|b|…`, once expanded. Beyond any limit here, a pattern is left to RE2. */
 const alternativesMax = 100_000
 /** Combinations of consecutive groups: `(a|b)(c|d|e)` has six. */
 const productMax = 1024

@@ -1,7 +1,7 @@
 // Retention rules at one moment: for each series, the time before which its samples have expired.
 //
 // A cutoff depends only on the rules and the time, and not on how blocks were merged. So all shards and replicas keep
-// the same samples. It advances in steps, which are lengths of blocks, so most blocks pass it as a whole.
+// the same samples. It advances in steps of a block's length, so most blocks are entirely before or after it.
 import { sha256Hex } from '../../base/digests.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import type { Labels } from '../labels.ts'
@@ -12,8 +12,8 @@ import { ruleFinder } from '../retention-rules.ts'
 export type Cutoff = Readonly<{ matchers: readonly Matcher[]; fromMs: number }>
 
 /**
- * One list for each set of rules, and at least one. In a list, the first match counts. A sample has expired only if all
- * lists say so.
+ * One list for each set of rules, and at least one list. Within a list, the first cutoff that matches a series applies.
+ * A sample has expired only if it has expired according to all lists.
  */
 export type Cutoffs = readonly (readonly Cutoff[])[]
 

@@ -1,9 +1,9 @@
-// What the receiver knows about written samples, and the storage cannot find out itself. It is part of the log's
-// records, so that all readers of the log treat a sample alike.
+// The origin of written samples: what the receiver knows about them, and the storage cannot find out itself. It is
+// stored in the log's records, so that all readers of the log treat a sample alike.
 
 export const origin = {
   plain: 0,
-  /** From a tenant. A backlog is accepted, however far others have advanced the shard's time. */
+  /** From a tenant. A backlog is accepted, however much newer the shard's samples from other senders are. */
   tenant: 1,
   /**
    * From the server of an HA pair that is elected for the target at the sample's time. A backlog is accepted, and may
@@ -13,11 +13,11 @@ export const origin = {
   /** From another server of an HA pair. Stored only where the elected one does not send the series. */
   standby: 3,
   /**
-   * Added by Promhive: a zero at a series' start time, or a staleness marker of a removed target. It is no scrape, and
-   * is never stored before a newer sample of its series, where it would be a false counter reset or gap.
+   * Added by Promhive: a zero at a series' start time, or a staleness marker of a removed target. It does not count as
+   * a scrape. It is never stored before a newer sample of its series, where it would be a false counter reset or gap.
    */
   synthetic: 4,
-  /** Like `elected` and `standby`, but for the rule of releases 0.3 to 0.8 (protocols/bus/older-origins.ts). */
+  /** Like `elected` and `standby`, but handled as in releases 0.3 to 0.8 (protocols/bus/older-origins.ts). */
   olderElected: 5,
   olderStandby: 6,
 } as const

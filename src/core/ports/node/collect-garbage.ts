@@ -6,8 +6,8 @@ import { keepingCompiledCode } from './keep-compiled-code.ts'
 let collect: ((options?: object) => void) | undefined
 
 /**
- * Shrinking stops the thread for 2 to 3 ms for each megabyte of living objects. Beside a larger heap, it would also
- * gain little.
+ * Larger heaps are not shrunk. Shrinking stops the thread for 2 to 3 ms for each megabyte of live objects, and would
+ * gain little compared with the size of such a heap.
  */
 const shrunkHeapBytesMax = 128 << 20
 
@@ -20,8 +20,8 @@ export const bufferBytes = (): number => getHeapStatistics().external_memory
  */
 export function collectGarbage(mode?: 'shrink'): void {
   if (collect === undefined) {
-    // The flag is taken back at once, because V8 accepts compiled code only with the flags that it was compiled with.
-    // Flags apply to all threads, so another thread may take it back too early: then the next call tries again.
+    // The flag is reset at once, because V8 accepts compiled code only with the flags that it was compiled with. Flags
+    // apply to all threads, so another thread may reset it too early. Then the next call tries again.
     setFlagsFromString('--expose-gc')
     collect = runInNewContext('globalThis.gc') as (() => void) | undefined
     setFlagsFromString('--no-expose-gc')

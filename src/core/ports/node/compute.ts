@@ -28,8 +28,9 @@ export type NodeComputeOptions = Readonly<{
 }>
 
 /**
- * The first message to a thread: the programs of the thread and the worker, both built (.cjs) or sources, and the
- * directory of the compile cache. The worker's setup follows.
+ * The first message to a thread. The worker's setup follows in a second one. `thread` and `module` are the URLs of the
+ * thread's program and of the worker's, either built (.cjs) or sources. `codeCache` is the directory of the compile
+ * cache.
  */
 export type WorkerStart = Readonly<{
   thread: string
@@ -43,7 +44,7 @@ export type WorkerNotice =
   | Readonly<{ kind: 'loaded' | 'ready' }>
   | Readonly<{ kind: 'profile'; id: number; answer: ProfileResponse }>
   | Readonly<{ kind: 'no profile'; id: number; why: string }>
-/** Messages to the thread on this port, after its setup. */
+/** Messages to the thread on its parent port, after its setup. */
 export type ThreadOrder =
   Readonly<{ kind: 'profile'; id: number; order: ProfileOrder }> | Readonly<{ kind: 'watch stalls'; setup: StallSetup }>
 
@@ -51,7 +52,7 @@ export interface NodeCompute extends Compute {
   prepare(entry: WorkerEntry, count: number): Promise<() => void>
   /** Threads of running workers. `profile` rejects if the thread ends before it answers. */
   threads(): readonly Readonly<{ name: string; profile: (order: ProfileOrder) => Promise<ProfileResponse> }>[]
-  /** From now on, ends the process if the main thread or a worker is stuck. Watching the former takes a worker. */
+  /** From now on, ends the process if the main thread or a worker is stuck. Only a worker can watch the main thread. */
   watchStalls(options: StallOptions): void
   /** Starts a worker that has no work, and only watches the main thread. */
   startWatcher(): Promise<void>
@@ -64,6 +65,7 @@ type Thread = {
   readonly port: MessagePort
   readonly progressCells: Int32Array
   readonly profiles: Map<number, PromiseWithResolvers<ProfileResponse>>
+  /** Why the thread has ended; '' while it runs. */
   why: string
   ready: boolean
   exited: boolean

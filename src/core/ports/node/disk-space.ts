@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { errnoOf, isShortage } from '../../base/file-errors.ts'
 import type { DiskSpace } from '../disk.ts'
 
-/** A file system that prefers transfers of up to this size also counts in them. */
+/** If `bsize`, the preferred size of a transfer, is at most this, it is also taken as the unit of the block counts. */
 const usualUnitBytes = 4096
 const statTimeoutMs = 5_000
 
@@ -44,7 +44,7 @@ function unitBytes(path: string, { bsize, frsize = 0 }: Pick<StatsFs, 'bsize'> &
   try {
     if (!knownUnits.has(dev)) knownUnits.set(dev, unitFromStat(path) ?? bsize)
   } catch (thrown) {
-    // Without the program, this falls back to the unit that Prometheus uses. A passing failure is not remembered
+    // Without the `stat` program, use `bsize` as Prometheus does. A temporary failure is not cached
     if (!isShortage(thrown)) knownUnits.set(dev, bsize)
   }
   return knownUnits.get(dev) ?? bsize

@@ -103,7 +103,7 @@ const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_DSYNC } = fs.constants
 // O_APPEND is not used, because Linux then ignores the position of a write
 const openFlags = { read: O_RDONLY, create: O_RDWR | O_CREAT | O_TRUNC, append: O_RDWR | O_CREAT } as const
 
-/** On other systems, such writes may guarantee less than fdatasync. */
+/** Whether O_DSYNC is used. On other systems, it may guarantee less than fdatasync. */
 const hasSyncedWrites = process.platform === 'linux'
 
 class NodeFile implements DiskFile {
@@ -147,7 +147,8 @@ class NodeFile implements DiskFile {
     }
   }
   async writeSynced(parts: readonly Uint8Array[], position: number): Promise<void> {
-    // Needs one round trip to the thread pool instead of two. With few writes, most of the cost is waking up threads
+    // A write with O_DSYNC needs one round trip to the thread pool instead of two. With few writes, most of the cost is
+    // waking up threads
     this.#syncedFd ??= this.#openSynced()
     if (this.#syncedFd !== null && this.#syncedFd >= 0) return this.#writeAll(this.#syncedFd, parts, position)
     await this.#writeAll(this.#fd, parts, position)
@@ -163,7 +164,7 @@ class NodeFile implements DiskFile {
       const other = fs.fstatSync(fd)
       if (mine.ino === other.ino && mine.dev === other.dev) return fd
     } catch (thrown) {
-      // Otherwise the file was renamed or deleted meanwhile
+      // A shortage may pass. Any other error means that the file was renamed or deleted meanwhile
       mayWorkLater = isShortage(thrown)
     }
     if (fd >= 0) fs.closeSync(fd)
@@ -230,8 +231,8 @@ function attempt<T>(verb: string, path: string, action: () => T): T {
 }
 
 /**
- * Makes an error from one of Node, such as `ENOENT: no such file or directory, open '/x'`, with the text of the C
- * library in the middle.
+ * Converts an error of Node to a PromhiveError. From a message such as `ENOENT: no such file or directory, open '/x'`,
+ * it keeps only the description in the middle.
  */
 export function diskError(verb: string, path: string, thrown: unknown): PromhiveError {
   if (thrown instanceof PromhiveError) return thrown

@@ -5,11 +5,12 @@ import { setFlagsFromString } from 'node:v8'
 import { residentBytes } from './resident-memory.ts'
 
 /**
- * The memory is measured before growth at this speed could use up a quarter of what is free, but within these bounds.
+ * The assumed fastest growth of memory. The next check comes before such growth could use up a quarter of the free
+ * memory, but within the bounds of `checkMs`.
  */
 const growthBytesPerMs = 1 << 18
 const checkMs = { min: 250, max: 5_000 }
-/** Below this, a thread would do little else than collect. */
+/** The least growth between collections. With less, a thread would do little else than collect. */
 const percentMin = 10
 /**
  * Above this share of the limit, collections also shrink the spaces of young objects and compact the rest, which takes

@@ -1,13 +1,17 @@
-/** V8 prints an error about each flag that it does not know. */
+// Sets the flags of V8's heap and compilers for each kind of process. V8 accepts cached compiled code only with the
+// flags that it was compiled with, so this file can also restore the defaults for a while.
+
+/** Flags depend on V8's version, because V8 prints an error about each flag that it does not know. */
 const v8Major = parseInt(process.versions.v8, 10)
 
 /**
- * How much a heap may grow between two full collections. V8 would collect that of a quiet process after every few
- * megabytes.
+ * How much a heap may grow between two full collections. By default, V8 would collect the heap of a quiet process after
+ * every few megabytes.
  */
 export const growthPercent = 50
 
-// Flags of V8 for a process that moves much data and keeps much, each with its default value
+// V8 flags for a process that moves and keeps much data. Each pair is the flag to set, and the flag that restores V8's
+// default
 const flags = /** @type {const} */ ([
   // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every
   // 64 MiB of them. The older V8 of Node 22 lacks it
@@ -39,9 +43,9 @@ const threads = () => process.getBuiltinModule('node:worker_threads')
 const setGrowth = (percent) => v8().setFlagsFromString(`--heap-growing-percent=${percent}`)
 
 /**
- * To be called before threads are started. Threads do not free memory after a burst, such as their start.
- * For a storage worker, the next snapshot makes V8 collect the heap anyway. This flag does not affect whether V8
- * accepts compiled code.
+ * Turns off V8's memory reducer for threads that are started afterwards, so they do not shrink their heaps after a
+ * burst, such as their start. In a storage worker, the next snapshot makes V8 collect the heap anyway. This flag does
+ * not affect whether V8 accepts compiled code.
  */
 export function setThreadFlags() {
   v8().setFlagsFromString('--no-memory-reducer')
@@ -110,7 +114,8 @@ export function withoutHeapFlags(task) {
     return task()
   } finally {
     for (const group of wereSet) for (const [flag] of group) v8().setFlagsFromString(flag)
-    // V8 does not tell a flag's value, and garbage-limit.ts may have chosen any
+    // V8 cannot report a flag's value, and garbage-limit.ts may have set any percentage. So try each until the tag,
+    // which depends on all flags, is as before
     for (let percent = 1; percent <= growthPercent && v8().cachedDataVersionTag() !== before; percent++)
       setGrowth(percent)
   }

@@ -15,7 +15,7 @@ export function nodeHost(ports: Pick<Host, 'clock' | 'disk' | 'http'>): Host {
 async function run(command: readonly string[], { account, environment }: RunOptions = {}): Promise<Output> {
   const [name, ...words] = account ? [...endingWithParent, ...switchTo(account), ...command] : command
   const env = environment ? { PATH: process.env['PATH'], ...environment } : process.env
-  // Detached, so that Ctrl-C or a lost SSH connection does not end it
+  // Detached, so that Ctrl-C or a lost SSH connection does not end the program
   const child = spawn(name!, words, { cwd: '/', env, detached: true, stdio: 'pipe' })
   if (!account) child.stdin.end()
   const output = { stdout: '', stderr: '' }

@@ -5,7 +5,7 @@ import { BodyMemory, type BodyBuffer } from '../../body-buffer.ts'
 import type { Route } from './connect.ts'
 import { canceledError, deadlineError, EofError } from '../net/errors.ts'
 
-/** `packed`: the body is in gzip or zstd, and in this buffer, which has to be freed after decompression. */
+/** If `packed` is set, `body` is still in gzip or zstd, and is a view of that buffer. Free it after decompression. */
 export type RawResponse = {
   status: number
   headers: Record<string, string>
@@ -110,7 +110,8 @@ export class Deadline {
 }
 
 /**
- * A request for sending. `head`: the first lines of HTTP/1.1, including the empty one. HTTP/2 uses the other members.
+ * A request that is ready to be sent. `head` has the request line and headers of HTTP/1.1, including the empty line.
+ * HTTP/2 uses the other members.
  */
 export type WireRequest = Readonly<{
   method: string
@@ -132,8 +133,8 @@ export type Exchange = {
   readonly into: BodyBuffer | undefined
   readonly deadline: Deadline
   /**
-   * Whether the request may be sent again if a kept connection turns out to be closed. Then nobody knows whether the
-   * server has read it.
+   * Whether the request may be sent again if a reused connection turns out to be closed. In that case it is unknown
+   * whether the server has read it.
    */
   readonly repeatable: boolean
   /** See HttpRequest. */

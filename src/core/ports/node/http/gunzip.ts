@@ -13,7 +13,7 @@ import { nextTurn } from '../turn.ts'
 
 /** Bytes that are decompressed at a time, which takes about a millisecond. Other work runs in between. */
 const stepBytes = 512 << 10
-/** Number of inflaters that are kept. A body that needs several steps has one for itself. Each takes about 40 KiB. */
+/** Number of idle inflaters that are kept, at about 40 KiB each. A body has one to itself until it is decompressed. */
 const inflatersMax = 4
 
 /**

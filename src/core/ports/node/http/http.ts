@@ -65,7 +65,7 @@ function anyFirst(lookup: HostLookup): HostLookup {
   }
 }
 
-/** A prepared request without redirects, for repeated requests. */
+/** A request that is prepared once, for repeated use. `text` is its URL as the caller gave it. */
 type Prepared = Readonly<{
   hop: Hop
   text: string

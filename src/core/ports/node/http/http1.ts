@@ -50,7 +50,7 @@ export class Connection {
   idleUntilMs = 0
   readonly #pool: ConnectionOwner
   #socket: net.Socket | null = null
-  /** Cancels the connecting. */
+  /** Cancels the connection attempt; null when there is none. */
   #cancelConnecting: (() => void) | null
   #exchange: Exchange | null = null
   #reader: ResponseReader | null = null

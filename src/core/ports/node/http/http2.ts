@@ -188,7 +188,7 @@ export class SharedConnection {
 
 type Outcome = 'done' | 'failed' | 'expired' | 'refused'
 
-/** A request on this connection. */
+/** One request on a SharedConnection. */
 class RequestStream {
   readonly #exchange: Exchange
   readonly #stream: ClientHttp2Stream

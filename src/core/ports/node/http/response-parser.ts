@@ -38,8 +38,8 @@ const state = {
 
 const LF = 10
 /**
- * Name, colon, value. Control characters except the tab are not allowed. A name with spaces is accepted, but nobody
- * asks for it.
+ * A header line: name, colon, value. Control characters except the tab are not allowed. A name with spaces is accepted,
+ * which is harmless because no caller looks one up.
  */
 const header = /^([!#$%&'*+\-.^_`|~0-9A-Za-z ]+):([\t\x20-\x7e\x80-\xff]*)$/
 const notAscii = /[\x80-\xff]/
@@ -78,7 +78,8 @@ export class ResponseReader {
 
   /**
    * @param bytesMax limit of the body before decompression.
-   * @param plain memory for the body. @param packed memory for a body in gzip or zstd.
+   * @param plain memory for an uncompressed body.
+   * @param packed memory for a body in gzip or zstd.
    */
   constructor(bytesMax: number, plain: BodyBuffer, packed: BodyBuffer) {
     this.#bytesMax = bytesMax
@@ -87,8 +88,8 @@ export class ResponseReader {
   }
 
   /**
-   * Reads bytes[0, end). @returns how many of them belong to the response; less than `end` only at the end of the
-   * response.
+   * Reads bytes[0, end).
+   * @returns how many of them belong to the response; less than `end` only at the end of the response.
    * @throws PromhiveError TOO_LARGE, or an Error with the reason. Afterwards, `feed` must not be called again.
    */
   feed(bytes: Buffer, end: number): number {

@@ -1,8 +1,9 @@
 // Connects to a server or its proxy by the rules of the HTTP client, and closes the connection again.
 //
 // If real requests use a tunnel, it is opened too, because a proxy may accept a connection and then refuse this
-// machine. In two cases, only the connection to the proxy is tested: it forwards plain HTTP without a tunnel, which
-// nothing but a request to the server could test, and a proxy with TLS needs the client's certificates.
+// machine. In two cases, only the connection to the proxy is tested:
+// - The proxy forwards plain HTTP without a tunnel. Only a real request to the server could test more.
+// - The proxy itself uses TLS, which needs the client's certificates.
 import { printAddress } from '../../../model/net/address.ts'
 import type { ServerRoute } from '../../../model/net/server-route.ts'
 import type { RouteTester } from '../../route-tester.ts'

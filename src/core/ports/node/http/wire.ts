@@ -35,7 +35,7 @@ export function wireRequest(
     const value = headers[i + 1]!
     const lower = name.toLowerCase()
     if (!fieldName.test(name)) throw new Error(`net/http: invalid header field name ${JSON.stringify(name)}`)
-    // Does not contain the value, which may be a secret
+    // The message omits the value, which may be a secret
     if (!fieldValue.test(value)) throw new Error(`net/http: invalid header field value for ${JSON.stringify(name)}`)
     if (lower === 'host') host = value
     if (own.has(lower)) continue
@@ -44,7 +44,7 @@ export function wireRequest(
   }
   if (body !== undefined || method === 'POST' || method === 'PUT') lines += `content-length: ${body?.length ?? 0}\r\n`
   const target = (whole ? `${url.protocol}//${named}` : '') + url.pathname + url.search
-  // A target keeps its request, and a small Buffer would keep alive the whole pool that it was cut from
+  // Copied, because a scrape target keeps its request, and a small Buffer would keep Node's whole pool alive
   const head = new Uint8Array(Buffer.from(`${method} ${target} HTTP/1.1\r\nhost: ${host}\r\n${lines}\r\n`, 'latin1'))
   return { method, target, host, headers: others, head, body }
 }

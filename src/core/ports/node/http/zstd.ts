@@ -11,7 +11,7 @@ import { tooLarge } from '../net/errors.ts'
 const windowLogMax = 23
 const pieceBytes = 64 << 10
 
-/** Whether a Content-Encoding is supported. */
+/** Whether a Content-Encoding is one of the supported compressions: gzip or zstd. */
 export function isPacked(encoding: string | undefined): boolean {
   return encoding !== undefined && (encoding.toLowerCase() === 'gzip' || isZstd(encoding))
 }
@@ -20,7 +20,7 @@ export function isZstd(encoding: string | undefined): boolean {
   return encoding?.toLowerCase() === 'zstd'
 }
 
-/** Like `decompress` for gzip. */
+/** Like `decompress` in gunzip.ts, but for zstd. */
 export async function decompressZstd(
   body: Uint8Array<ArrayBuffer>,
   bytesMax: number,
