@@ -1,5 +1,5 @@
 // The responding side of the NATS bus (bus.ts). It runs the handlers of incoming messages, gives each request a
-// `Responder`, and passes the requester's orders (acknowledgements and cancellations) on to it.
+// `Responder`, and passes the requester's orders (acknowledgements and cancellations) on to that responder.
 import type { Msg } from '@nats-io/transport-node'
 import { noReply, type ReplyTarget } from '../embedded/replies.ts'
 import type { BusMessage } from '../ports.ts'

@@ -146,7 +146,7 @@ export class NatsLink {
     this.#isDistant = (roundTripMs ?? 0) > distantRoundTripMs
   }
 
-  /** What the server has said about itself and this node. The client forgets that while it reconnects. */
+  /** What the server has said about itself and this node. It is cached, because the client drops it to reconnect. */
   get #serverInfo(): ServerInfo | undefined {
     this.#lastServerInfo = this.connection?.info ?? this.#lastServerInfo
     return this.#lastServerInfo

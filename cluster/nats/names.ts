@@ -13,8 +13,8 @@
 //   promhive.<hive>.client.…         replies to them
 //   promhive.<hive>.inbox.…          responses of NATS itself
 // In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share
-// records. Hives that release 0.1 founded have no id there. The table has none either: it is where nodes find their
-// hive.
+// records. Hives that release 0.1 founded have no id there. The table's name never has the id, because nodes learn the
+// id from the table.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { ShardId } from '../../src/core/model/ids.ts'
 

@@ -54,7 +54,7 @@ export class PullConsumer {
   #batchLeft = 0
   /** Records that the stream has beyond those delivered. */
   #backlog: number
-  /** Whether the records before `from` are over. From then on, the feed gets every record and checks the order. */
+  /** Whether the consumer has reached `from`. From then on, the feed gets every record and checks the order. */
   #hasReachedFrom = false
   /** When the last message of any kind arrived, or the last pull request was sent. */
   #heardMs: number

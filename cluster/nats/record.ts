@@ -25,7 +25,7 @@ export function encodeRecord(record: Uint8Array, publisher: number, sequence: nu
 
 /**
  * Decodes a record, or returns why it is invalid. The record may share memory with other messages, because `slice`
- * copies no Buffer.
+ * makes no copy if the message is a Buffer.
  */
 export function decodeRecord(offset: number, message: Uint8Array): LogRecord | string {
   if (message.length < recordHeadBytes) return `it has ${message.length} bytes`

@@ -9,7 +9,7 @@ const envelopeBytes = 512
 
 /**
  * `position` and `total` count bytes of the encoded response. `code` and `message` are only for releases up to 0.1,
- * which take a reply of an unknown kind for a failure, and report these two.
+ * which treat a reply of an unknown kind as a failure, and report these two fields as its cause.
  */
 export type ResponsePart = Readonly<{
   from: string

@@ -8,7 +8,7 @@ export class ServerChoice {
   /** The address for the next attempt to reconnect. */
   #chosen: string | null = null
 
-  /** @param nameAt returns the name of the server at an address, and rejects if that does not accept this node. */
+  /** @param nameAt returns the name of the server at an address, and rejects if the server refuses this node. */
   constructor(nameAt: (address: string) => Promise<string | undefined>) {
     this.#nameAt = nameAt
   }

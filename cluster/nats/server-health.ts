@@ -1,6 +1,6 @@
 // Finds NATS servers that are missing or behind. The hive works as usual while a majority of each stream's servers
-// does, so nothing else shows that the next failure would stop it. The leaders of the streams report on their
-// followers, which needs no system account.
+// works, so nothing else would show that one more failure stops the hive. This file reads what the leaders of the
+// streams report on their followers, which needs no NATS system account.
 //
 // In NATS' report on a follower (PeerInfo), `current` says that it is up to date, `lag` is the number of records that
 // it lacks, and `active` the nanoseconds since the leader last heard from it, or 0 if the leader never has.

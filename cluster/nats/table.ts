@@ -1,6 +1,6 @@
 // Stores the hive's table as the last message of a stream. A writer announces its change with a core NATS message, upon
 // which watchers read the table; they also poll, in case they missed it. A key-value bucket is not used, because in
-// clusters older than 2.9.21 two writers of the same revision can both succeed.
+// NATS clusters before 2.9.21 two writers of the same revision can both succeed.
 import { DiscardPolicy } from '@nats-io/jetstream'
 import { untilSecond, type Timer } from '../../src/core/ports/clock.ts'
 import type { Table, TableValue } from '../ports.ts'

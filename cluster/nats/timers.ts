@@ -30,9 +30,9 @@ export const pullExpiryMs = 30_000
 
 // Idle logs, whose readers get no heartbeats (feed.ts, resumed-logs.ts)
 
-/** A reader takes a log to be idle after this long without a record. */
+/** A reader considers a log idle after this long without a record. */
 export const idleMs = 20_000
-/** A writer does so a little earlier, because it does not measure the same pause exactly as the readers do. */
+/** A writer considers a log idle a little earlier, because its measure of a pause differs from that of the readers. */
 export const writerIdleMs = 0.8 * idleMs
 /** The only sign of life of an idle consumer is the message that its pull request has expired. */
 export const idleConsumerSilenceMsMax = pullExpiryMs + consumerSilenceMsMax

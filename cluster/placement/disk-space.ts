@@ -29,8 +29,8 @@ export function capacityBytes(report: DiskReport): number {
 }
 
 /**
- * Everything fits on a node without a report: it runs an older release, or is starting and will check for itself before
- * it copies.
+ * Any replica counts as fitting on a node that has sent no report. Such a node runs an older release, or is starting
+ * and will check its space before it copies a replica.
  */
 export class DiskSpace {
   /** By node: its report, and the sizes of its in-sync replicas. */

@@ -13,7 +13,7 @@ const learningMax = 2
 const watermarks = { low: 0.8, high: 0.9 } as const
 
 type Load = {
-  /** Including those that the node is still building, which `learning` counts. */
+  /** The number of replicas, including those that the node is still building. `learning` counts only the latter. */
   replicas: number
   learning: number
   bytes: number
@@ -112,8 +112,8 @@ export class Hosts {
   }
 
   /**
-   * The surplus replica to remove: preferably one that shares its zone, then on a node near its limit, then with the
-   * most shards.
+   * Chooses the node whose surplus replica is removed: preferably one that shares its zone with another replica, then
+   * one near its retention limit, then the one with the most shards.
    */
   mostDispensable(ready: readonly NodeId[]): NodeId {
     const replicasInZone = (node: NodeId): number =>

@@ -23,15 +23,16 @@ export function placementOf(
   )
   if (!usesFullKeys) return placementByVersion(named, item)
 
-  // Such a candidate knows only the last key of each name
+  // An older node that places by full keys knows only the last key of each name, so all nodes use that key
   const lastKeys = named.flatMap((one) => keysOf(one, nameHash).slice(-1))
   return { holders: named, key: lastKeys[0] ?? keyHash }
 }
 
 /**
- * All nodes must use the same version's key, or two could leave a changed target to each other. A key that no candidate
- * lacks belongs to an unchanged target. The other keys of the name are taken for versions of one target, and the
- * version of the first candidate wins.
+ * Chooses the key that selects an item's slot. All nodes must use the same version's key, or two nodes could each leave
+ * a changed target to the other. A key that no candidate lacks belongs to an unchanged target. The other keys of the
+ * name are treated as versions of one target, and the version of the first candidate wins.
+ *
  * For example, node 1 has the keys A and B for a name, and node 2 has A and C. A is placed by itself, and both B and C
  * are placed by B.
  * @param named the candidates that have the item's name.

@@ -1,8 +1,11 @@
 // Plans `promhive cluster assign`, which gives the local targets with certain values of `instance` to a node's machine.
 //
-// Two machines may each have a job of their own at localhost:8080. The assignment of one must not stop the other. So if
-// a target would move to a machine that does not have it, the record of the `instance` stays, and the new machine gets
-// records for the labels of its own targets.
+// The table records a local target's node either for the target's `instance`, or for its whole set of labels
+// (local-records.ts). Normally, an assignment moves the record of the `instance`.
+//
+// But two machines may each have a job of their own at localhost:8080, and assigning one job must not stop the other.
+// So if a target would move to a machine that does not have it, the record of the `instance` stays, and the new machine
+// gets records for the labels of its own targets.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { AssignedTarget } from '../../protocols/http/cluster-responses.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -35,7 +38,7 @@ export function planAssignment(
   }
 }
 
-/** Returns the hashes to record for the node, and what becomes of each target. */
+/** Returns the hashes to record for the node, and the result for each target. */
 function planInstance(
   hive: Machines,
   node: NodeId,
@@ -58,7 +61,7 @@ function planInstance(
   const moving = unlabelled.filter((target) => staying.length === 0 || isAmong(newMachine, target))
   const movingHashes = moving.map(({ labelsHash }) => labelsHash!)
 
-  // A record for labels comes before that of the instance, so it has to move too
+  // A record for a target's labels overrides the record of its instance, so it has to move too
   const hashes =
     staying.length === 0
       ? [instanceHashOf({ instance }), ...movingHashes.filter((hash) => hasRecord(hive, hash))]

@@ -1,8 +1,9 @@
-// Changes the table's records of which node has which local targets. local-targets.ts reads them.
+// Changes the table's records of which node scrapes which local targets, such as localhost:9100. local-targets.ts reads
+// them. A record is a hash and a node.
 //
-// A record is for an `instance`, so that it outlasts edits of jobs and labels. A record for one target's labels makes
-// an exception from that. It comes from release 0.8, from an assignment (local-assignment.ts), or from the label
-// `__promhive_node__` (actors/membership/label-records.ts).
+// Normally the hash is that of the label `instance`, so that the record outlasts edits of jobs and other labels. A
+// record with the hash of all of a target's labels overrides it for that target. Such records come from release 0.8,
+// from an assignment (local-assignment.ts), or from the label `__promhive_node__` (actors/membership/label-records.ts).
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { instanceHashOf } from './local-targets.ts'

@@ -1,4 +1,5 @@
-// Lists the machine of each pinned target that a node knows, for the status, `ok-to-stop` and `drain`.
+// Lists the machine of each pinned target that a node knows, for the status, `ok-to-stop` and `drain`. A pinned target,
+// such as localhost:9100, can be scraped from only one machine.
 import type { LocalTargetStatus } from '../../protocols/http/cluster-responses.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { isMember, machineOfTarget, namesNode } from './local-targets.ts'
@@ -6,13 +7,13 @@ import { lacks } from './node-facts.ts'
 import type { WorkItem } from './work-item.ts'
 import { isPinned, type Assignment } from './work-owner.ts'
 
-/** `members` are those on the target's machine. */
+/** `members` are the members that run on the target's machine. */
 export type LocalTargetHome = LocalTargetStatus & Readonly<{ members: NodeId[] }>
 
 export function localTargetHomes(assignment: Assignment, own: NodeId, targets: readonly WorkItem[]): LocalTargetHome[] {
   const ownNode = assignment.nodes.find(({ number }) => number === own)!
   const others = assignment.nodes.filter((node) => node !== ownNode && node.absence === undefined)
-  // Such a target, like the node's own exporter, is meant to end with the node
+  // Leaves out targets that name this node and that only it has, such as its own exporter. They end with the node
   const isPrivate = (target: WorkItem): boolean =>
     namesNode(assignment, target, ownNode) && others.every((other) => lacks(other, target))
 

@@ -1,13 +1,14 @@
-// Decides which machine a local target means. `localhost:9100` is another program on each machine, and the samples of
-// two machines must not meet in one series. So each target has one machine:
+// Decides from which machine a local target is scraped. `localhost:9100` is a different program on each machine, and
+// the samples of two machines must not mix in one series. So each target belongs to the machine of one node, which the
+// first rule that applies chooses:
 //
-//   1. that of the node in its label `__promhive_node__`
-//   2. or else that of the node that its `instance` names, as in instance="second:9100"
-//   3. or else that of the node that the table records for its labels, or else for its `instance` (local-records.ts)
-//   4. or else that of the oldest member, which then records itself
+//   1. the node that the target's label `__promhive_node__` names
+//   2. the node that its `instance` names, as in instance="second:9100"
+//   3. the node that the table records for its labels, or else for its `instance` (local-records.ts)
+//   4. the oldest member, which then records itself in the table
 //
-// The rules ignore which nodes have the target, because a job that one node has loaded early cannot be told from a job
-// that only this node is meant to have.
+// The rules ignore which nodes have the target in their configuration, because a job that one node has loaded before
+// the others looks the same as a job that only this node is meant to have.
 import type { LocalInstance, NamedOwner } from '../../protocols/bus/cluster-table.ts'
 import { preferring, type NodeFacts } from './node-facts.ts'
 import { hashOf } from './plan-work.ts'
@@ -32,11 +33,11 @@ export type Machines = Readonly<{
 export type LocalTarget = Pick<WorkItem, 'job' | 'instance' | 'labelsHash' | 'nodeLabel'>
 
 export type TargetMachine = Readonly<{
-  /** `hive` stands for a record and for the default, which `promhive cluster assign` can change. */
+  /** `label` is rule 1, `instance` rule 2, and `hive` rule 3 or 4. `promhive cluster assign` can change the last. */
   chosenBy: 'label' | 'instance' | 'hive'
   /** The name of its node. */
   name: string
-  /** The nodes on the machine, and one that replaces a drained one of these. Empty if no node has the name. */
+  /** The nodes on the machine, and the replacement of its node if that was drained. Empty if no node has the name. */
   nodes: readonly NodeFacts[]
 }>
 
@@ -50,7 +51,8 @@ export function machineOfTarget(hive: Machines, target: LocalTarget): TargetMach
 
   const namesakes = nodes.filter((node) => isNamedAfter(target, node))
   if (namesakes.length > 0) return { chosenBy: 'instance', name: namesakes[0]!.name, nodes: namesakes }
-  // Older nodes follow once the label has been copied into a record. This node must not scrape the target until then
+  // Older nodes obey the label only once it has been copied into a record. This node obeys it at once, so that it does
+  // not scrape the target on the wrong machine meanwhile
   if (labelled !== undefined && labelled.nodes.length > 0) return labelled
 
   const recorded = recordedMachine(hive, target.labelsHash) ?? recordedMachine(hive, instanceHashOf(target))
@@ -110,7 +112,10 @@ export function isOnMachineOf(home: NodePlace, node: NodePlace): boolean {
   return node.name === home.name || node.host === home.host || (!isMember(home) && replaces(node, home))
 }
 
-/** A replacement that joins from another address before the drain gets its number appended to the name. */
+/**
+ * Whether `node` is the replacement of `old`. A node that joins with the name of a member, from another address, gets
+ * its number appended to that name.
+ */
 export function replaces(node: Pick<NodeFacts, 'name' | 'number'>, old: Pick<NodeFacts, 'name'>): boolean {
   return node.name === `${old.name}-${node.number}`
 }

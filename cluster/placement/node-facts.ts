@@ -1,6 +1,7 @@
-// The facts about a node from which work-owner.ts decides who does what. Each node, as the deciding node, collects them
-// for all nodes (actors/membership/work-assigner.ts). An item is a target or a rule group. Its key selects its slot,
-// and its name identifies it even if its labels differ between nodes (work-item.ts).
+// The facts about a node from which work-owner.ts decides who does what. Every node collects them about all nodes
+// (actors/membership/work-assigner.ts), and decides by itself; it is called the deciding node below. An item is a
+// target or a rule group. Its key selects its slot, and its name identifies it even if its labels differ between nodes
+// (work-item.ts).
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { WorkItem } from './work-item.ts'
 
@@ -48,8 +49,8 @@ export type NodeFacts = NodeCondition &
     /** The host in its address. */
     host: string
     /**
-     * Whether it pins no targets, and decides without `isLongAbsent`, `isSlow` and `missingTargets`
-     * (actors/membership/older-nodes.ts).
+     * Whether the node runs a release up to 0.7, which pins no targets, and decides without `isLongAbsent`, `isSlow`
+     * and `missingTargets` (actors/membership/older-nodes.ts).
      */
     assumesEqualTargets?: boolean
     missingTargets?: MissingTargets | undefined
@@ -73,7 +74,7 @@ export function mayHoldSlots({ absence, isSlow }: NodeCondition): boolean {
   return absence !== 'left' && absence !== 'down' && isSlow !== true
 }
 
-/** Whether a comparison of targets has shown that a node does not know this one. */
+/** Whether a comparison of targets has shown that a node does not know a target. */
 export function lacks({ missingTargets }: NodeFacts, { keyHash }: WorkItem): boolean {
   return missingTargets?.has(keyHash) === true
 }

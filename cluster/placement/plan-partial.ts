@@ -12,7 +12,7 @@ import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
  * @param isNotLost false for nodes that have been unresponsive for much longer.
  * @param hasFiles whether a node has any replica of a shard on its disk.
  * @param isStarting true for nodes that have yet to report their replicas. They are not promoted, because a planner
- * that has just started takes even a dead node for alive.
+ * that has just started considers even a dead node alive.
  */
 export function planPartial(
   table: ClusterTable,

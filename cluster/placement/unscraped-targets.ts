@@ -1,5 +1,6 @@
-// Finds the pinned targets that nobody scrapes until the operator acts, and says what to do. A node that is only down
-// or restarting does not count.
+// Finds the pinned targets that nobody scrapes until the operator acts, and says what to do. A pinned target, such as
+// localhost:9100, can be scraped from only one machine. It is not reported here if that machine's node is merely down
+// or restarting.
 import { shellWord } from '../../src/core/base/escapes.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { quote } from '../../src/core/model/labels.ts'

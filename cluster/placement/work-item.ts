@@ -18,7 +18,7 @@ export type WorkItem = Readonly<{
    * to them does not move the target away from the node that knows its series.
    */
   keyHash: number
-  /** Of a target: the hash of its full key, which adds the options. See `withFullKey`. */
+  /** The hash of a target's full key, which adds the options. Only targets have it. See `withFullKey`. */
   fullKeyHash?: number
   /** Identifies the item across configurations; null if every node can do it, whatever its configuration. */
   nameHash: number | null
@@ -28,9 +28,9 @@ export type WorkItem = Readonly<{
   isExclusive: boolean
   /** The value of a target's label `__promhive_node__`. */
   nodeLabel?: string
-  /** Only of a target on loopback, at a Unix socket or with a `nodeLabel`: its label `instance`. */
+  /** The label `instance`. Set only for a target on loopback, at a Unix socket or with a `nodeLabel`. */
   instance?: string
-  /** Of a local target, or one with a `nodeLabel`: the hash of the labels of its series. */
+  /** The hash of the labels of a target's series. Set only for a local target, or one with a `nodeLabel`. */
   labelsHash?: number
   /** Set for a local target: the kind of its address. A `probe` asks a local prober about a local address. */
   local?: 'loopback' | 'socket' | 'probe'

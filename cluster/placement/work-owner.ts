@@ -72,7 +72,8 @@ function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   const onMachine = machineOfTarget(assignment, target).nodes
   if (onMachine.length === 0) return { node: recorderOf(target, candidates), reason: 'unknown-machine' }
 
-  // A node that lacks the target owns it all the same. An edit has reached only some nodes then, which is no outage
+  // If all working nodes on the machine lack the target, one owns it anyway, and so nobody records `up` 0. An edit may
+  // have reached only some nodes so far, which is not an outage
   const working = onMachine.filter((node) => candidates.includes(node))
   const [owner] = preferring(working, (node) => !lacks(node, target))
   if (owner === undefined) return ownerOfUnscraped(target, onMachine, candidates)
@@ -162,7 +163,7 @@ function chooseHolder(holders: readonly NodeFacts[], item: WorkItem, slot: numbe
   // To agree with nodes that assume equal targets, choose among all holders first. Choose again only if that holder
   // lacks the target.
   const firstChoice = bestOf(holders)
-  // A holder with an inventory is known to have the target, if perhaps with other labels
+  // A holder with an inventory is known to have the target, though perhaps with other labels
   const knowing = holders.filter((node) => node.inventory !== null || !lacks(node, item))
   if (numbersOf(knowing).includes(firstChoice)) return firstChoice
 
@@ -188,7 +189,7 @@ export function hasDifferentKeys({ nodes, usesFullKeys }: Assignment, { nameHash
 }
 
 /**
- * Those of a node's targets that no other member knows, and that would therefore vanish with the node, without `up` 0.
+ * The targets of a node that no other member knows, and that would therefore vanish with the node, without `up` 0.
  * Targets that name the node are left out, because they are meant to end with it.
  */
 export function soleTargets(assignment: Assignment, own: NodeId, targets: readonly WorkItem[]): WorkItem[] {

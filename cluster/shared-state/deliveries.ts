@@ -1,5 +1,7 @@
-// Remembers which receivers a node has reached since it was cut off from the hive. That tells a pulled cable, which may
-// be back at any moment, from dead machines, which are no reason to delay a page.
+// Remembers which receivers a node has reached since it was cut off from the hive, and so decides how long each
+// notification waits for the other nodes (guarded-sends.ts). If receivers are reachable, the other machines are
+// probably dead, which is no reason to delay a page. If not, this node's own network has probably failed, and the other
+// nodes will be reachable again at about the same time as the receivers.
 
 /** `refused`: the destination took the connection, but not the notification. */
 export type Delivery = 'delivered' | 'refused' | 'unreached'

@@ -3,8 +3,8 @@
 //   connect to the receiver ─▶ try the other nodes ─▶ none responds: send
 //                                                 └─▶ one responds: fail, so that the sender waits for the silences
 //
-// Trying them before connecting is not enough. An attempt is nearly always waiting for its connection when a cable is
-// plugged in again, and would be the first thing to get through.
+// It is not enough to try the other nodes before connecting. When the network returns, a notification is nearly always
+// waiting for its connection, and would be sent before this node has noticed the return.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Http, HttpClient, HttpRequest } from '../../src/core/ports/http.ts'
@@ -24,7 +24,10 @@ type GuardedSend<T> = Readonly<{
 const heldError = (): PromhiveError =>
   asUnsent(new PromhiveError('UNAVAILABLE', 'this node was cut off from the hive, and first fetches the silences'))
 
-/** The wait gets extra time. With a short timeout, each attempt would otherwise end in it while the others are dead. */
+/**
+ * Adds the wait for the other nodes to a request, and extends its timeout by as much. Otherwise, while those nodes are
+ * dead, every attempt with a short timeout would expire during the wait.
+ */
 function guarded(request: HttpRequest, { beforeSend, waitMsMax }: Guard): HttpRequest {
   return { ...request, beforeSend, timeoutMs: request.timeoutMs + waitMsMax }
 }
@@ -54,7 +57,7 @@ export class SendGuard {
     }
   }
 
-  /** The port has no step between connecting and sending, so the other nodes are tried first. */
+  /** The Mail port has no hook between connecting and sending, so the other nodes are tried before connecting. */
   mail(mail: Mail): Mail {
     return {
       send: (message, server, signal) =>
@@ -92,7 +95,8 @@ export class SendGuard {
       return result
     } catch (thrown) {
       deliveries.note(destination, 'unreached')
-      // Otherwise a timeout would leave open whether the receiver has the alerts, and it would get their resolution
+      // Mark the error as unsent. After a plain timeout, the receiver may have the alerts, and so would later be sent
+      // their resolution
       throw !isSent && thrown instanceof PromhiveError ? asUnsent(thrown) : thrown
     } finally {
       deliveries.unsent.delete(beforeSend)

@@ -3,9 +3,10 @@
 //
 //   connected ── no node responds ──▶ cut-off ── a node responds ──▶ connected; notifications are held
 //
-// The node's alerts are not questioned, although a pulled cable makes all targets look down. The hive's samples cannot
-// tell such a false alert from a real one that only this node has seen: recorded sums lack this node's samples, and the
-// first scrapes of a partition have only this node's `up` 0. So it pages, like a server of an HA pair.
+// The node's alerts are not checked against the hive, although a failure of its own network makes all targets look
+// down. The hive's samples cannot tell such a false alert from a real one that only this node has seen: recorded sums
+// lack this node's samples, and the first scrapes of a partition have only this node's `up` 0. So the node pages, like
+// a server of an HA pair.
 import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
@@ -62,7 +63,7 @@ export class Rejoin {
     return this.#partition !== null
   }
 
-  /** What has become of notifications since this node was cut off; null if it is not. */
+  /** The results of the notifications since this node was cut off; null while it is connected. */
   get deliveries(): Deliveries | null {
     return this.#partition?.deliveries ?? null
   }
@@ -71,7 +72,7 @@ export class Rejoin {
   async onExchangeRequest(node: NodeId): Promise<void> {
     const { clock, requestUptime } = this.#deps
     this.#contactMs = clock.monotonicMs()
-    // In doubt, the node was working all the time
+    // If the node's uptime is unknown, assume that it was running during the whole partition
     if (this.isCutOff) this.#onResponse(await requestUptime(node).catch(() => Infinity))
   }
 

@@ -88,7 +88,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
           subject,
           (message, reply) => {
             const { from, body } = message.body as Envelope
-            if (from !== name && cut(from, name)) return // not even refused: the network is unresponsive
+            if (from !== name && cut(from, name)) return // a partition drops the message without an error
             const plain: BusMessage = message.transfer === undefined ? { body } : { body, transfer: message.transfer }
             handler(plain, troubled(from, name, reply))
           },

@@ -23,7 +23,7 @@ export type Notification = Readonly<{
   /** Hashes of the firing alerts in the notification. */
   firing: BigUint64Array
   resolved: BigUint64Array
-  /** Hashes of the alerts that were muted then, where the log has them. */
+  /** Hashes of the alerts that were muted at the time of the notification. Missing unless the log records them. */
   muted?: BigUint64Array
   data: ReceiverData
 }>

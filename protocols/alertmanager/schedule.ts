@@ -1,8 +1,9 @@
-// Stores a schedule as a silence, its "record", so that every Alertmanager keeps it, backs it up and passes it on.
+// A schedule describes a recurring silence. It is stored as one special silence, its "record", so that every
+// Alertmanager keeps it, backs it up and passes it on. The fields of a record:
 //
-//   id         the schedule's (protocols/http/schedules.ts)
-//   matchers   the schedule's, and promhive_schedule="‹id›"
-//   times      it began and ended on 2000-01-01
+//   id         the schedule's id (protocols/http/schedules.ts)
+//   matchers   the schedule's matchers, and promhive_schedule="‹id›"
+//   times      both start and end are 2000-01-01
 //   comment    Promhive schedule: {"cron":"0 2 * * SUN","durationMs":7200000,"timezone":"Europe/Berlin",…}
 //              or, in the version that ends it: Promhive schedule, ended
 //
@@ -28,7 +29,7 @@ export type Schedule = Timing &
   Pick<Silence, 'id' | 'createdBy' | 'comment' | 'annotations'> &
   Readonly<{ matchers: readonly Matcher[]; createdAtMs: number }>
 
-/** `unknown`: a later release has written it. */
+/** `unknown`: the record cannot be read, for example because a later release has written it. */
 export type ScheduleRecord = Readonly<{ kind: 'running'; schedule: Schedule } | { kind: 'ended' } | { kind: 'unknown' }>
 
 const prefix = 'Promhive schedule: '
@@ -65,8 +66,9 @@ export function recordOf(schedule: Schedule): Silence {
 }
 
 /**
- * The version that ends a schedule. Of the schedule's matchers, it keeps only those that name the tenant against whose
- * limit it counts. @param tenantLabel '' if there are no tenants.
+ * The version of a record that ends its schedule. It keeps only the matchers on the tenant label, so that the record
+ * still counts against that tenant's limit.
+ * @param tenantLabel '' if there are no tenants.
  */
 export function endedRecordOf(record: Silence, nowMs: number, tenantLabel: string): Silence {
   const ofTenant = record.matcherSets[0]!.filter(({ name }) => name === tenantLabel)

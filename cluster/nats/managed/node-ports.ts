@@ -11,7 +11,7 @@ import type { LocalNetwork } from '../../generations/ports.ts'
 
 const connectMs = 3_000
 
-/** Those ports of another node that accept no connection. */
+/** The ports of another node that accept no connection. */
 async function closedPorts(peer: Address): Promise<number[]> {
   const addresses = allAddresses(peer)
   const areOpen = await Promise.all(addresses.map(acceptsConnection))

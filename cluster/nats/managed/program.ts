@@ -11,7 +11,7 @@ import { isOlderVersion } from '../../versions.ts'
 export const natsVersion = '2.15.3'
 export const natsModule = `github.com/nats-io/nats-server/v2@v${natsVersion}`
 
-/** The first version that can begin a connection with TLS. */
+/** The first version with `handshake_first`, which starts TLS before the server sends anything. */
 const versionMin = '2.10.4'
 const versionTimeoutMs = 10_000
 

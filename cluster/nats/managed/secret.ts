@@ -1,5 +1,5 @@
 // The secret of a hive that manages NATS: 32 random bytes, written as hexadecimal digits. A password is refused,
-// because whoever connects to a node gets its certificate, and could test guesses against that.
+// because anyone who connects to a node gets its certificate, and could use the signature to test guessed passwords.
 import { randomBytes } from 'node:crypto'
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -25,7 +25,7 @@ export function parseSecret(text: string, origin: string): string {
 export function readSecret(path: string): string {
   let text: string
   try {
-    // A large file is not read, and fails below like any other text that is no secret
+    // A large file is not read, and fails below like any other invalid secret
     text = statSync(path).size > fileBytesMax ? '' : decodeText(readFileSync(path))
   } catch (thrown) {
     const why = `cannot read the secret of the hive (${messageOf(thrown)}): copy the file from a member, and let this user read it`

@@ -17,6 +17,7 @@ const guard = `exec 3<&0
 wait $server; status=$?
 kill $reader 2>/dev/null; wait; exit $status`
 
+/** How long `stop` waits after each signal. */
 const stopMs = 5_000
 const repeatAfterMs = 60_000
 

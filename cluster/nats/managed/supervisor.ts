@@ -1,4 +1,4 @@
-// Keeps this node's NATS server as the current generation wants it: running, or absent with its ports reserved. The
+// Runs this node's NATS server if the current generation has one here, and otherwise keeps its ports reserved. The
 // server is restarted if it ends or hangs, and after a failure of its storage once the disk has room. No failure here
 // stops the node: it only sets `problem`.
 //
