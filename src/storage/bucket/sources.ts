@@ -72,7 +72,7 @@ export function kindOf(labels: Labels, { externalLabels, replicaLabels }: Histor
     : 'other'
 }
 
-/** The labels that a server would have as this one, or as its partner. */
+/** This server's external labels, with its replica labels replaced by those in `labels`. */
 export function asReplica(labels: Labels, { externalLabels, replicaLabels }: HistoryIdentity): Labels {
   const replica = [...labelPairs(labels)].filter(([name]) => replicaLabels.includes(name))
   return withAdded(withoutLabels(externalLabels, new Set(replicaLabels)), labelsFrom(replica))

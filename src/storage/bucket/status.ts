@@ -1,4 +1,5 @@
-// What the history reports to the main thread, which bases metrics, notices, retention and query plans on it.
+// What the history thread reports about the bucket. The main thread bases metrics, notices, retention and query plans
+// on it.
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { Traffic } from './clients/guarded.ts'
 import type { HaltedBlocks } from './maintenance.ts'
@@ -37,7 +38,7 @@ export type HistoryStatus = Readonly<{
   unprovenDeletions: readonly Deletion[]
   /** Deletions under this server's labels from before it reused them, or while another server holds them. */
   unrelatedDeletions: readonly Deletion[]
-  /** The deletions of this server's replicas. */
+  /** The deletions of this server's HA partners. */
   partnerDeletions: readonly Deletion[]
   /** The servers and times whose blocks an outdated list may lack. */
   unlisted: readonly Unlisted[]

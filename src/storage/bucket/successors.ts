@@ -8,7 +8,7 @@ import type { Bucket } from './clients/bucket.ts'
 import { hasAll } from './duplicates.ts'
 import { rangeOf, touches } from './ranges.ts'
 
-/** Those of the blocks that have the same labels and resolution as `parent`, and all of its source blocks. */
+/** The blocks into which `parent` was merged: they have its labels, its resolution, and all of its sources. */
 export function mergedFrom(parent: HistoryBlock, blocks: readonly HistoryBlock[]): HistoryBlock[] {
   // A block that lists no sources is its own source
   const needed = parent.sources.length > 0 ? parent.sources : Float64Array.of(sourceNumber(parent.ulid))
@@ -18,7 +18,7 @@ export function mergedFrom(parent: HistoryBlock, blocks: readonly HistoryBlock[]
   )
 }
 
-/** Those of one server's blocks that have coarser points for the time of `parent`. */
+/** The blocks with coarser points for the time of `parent`. @param blocks all of the same server. */
 export function downsampledFrom(parent: HistoryBlock, blocks: readonly HistoryBlock[]): HistoryBlock[] {
   const ranges = [rangeOf(parent)]
   return blocks.filter((block) => block.resolutionMs > parent.resolutionMs && touches(ranges, rangeOf(block)))
@@ -27,7 +27,7 @@ export function downsampledFrom(parent: HistoryBlock, blocks: readonly HistoryBl
 export type SuccessorChecksDependencies = Readonly<{
   bucket: Bucket
   clock: Pick<Clock, 'nowMs'>
-  /** The blocks that have passed, to which new ones are added. Not every bucket lets a check store its outcome. */
+  /** The blocks that have passed, to which new ones are added. Needed for buckets that cannot store the outcome. */
   passed: Set<string>
   /** Whether no further check may begin. */
   isOutOfTime?: () => boolean

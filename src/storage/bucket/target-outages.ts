@@ -1,6 +1,6 @@
-// Finds the times in which a replica did not scrape a target, from the target's `up`. A single series cannot show them:
-// where it has no samples, the replica may have been down, or may have seen the series begin later than its partner
-// did.
+// Finds the times in which one server of an HA pair (a replica) did not scrape a target, from the target's `up`.
+// A single series cannot show them: where it has no samples, the replica may have been down, or may have seen the
+// series begin later than its partner did.
 import { largest, smallest } from '../../core/base/extremes.ts'
 import { labelPairs, labelsKey, labelValue, type Labels } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
@@ -18,7 +18,7 @@ import type { Piece } from './piece.ts'
 type Target = Readonly<{ labels: Labels; replicas: ReadonlyMap<number, readonly Outage[]> }>
 export type OutageDependencies = Readonly<{
   reading: Reading
-  /** Those from which the selection was made. */
+  /** The servers from whose blocks the selection was made. */
   sources: readonly Source[]
   /** Null if the selection has only series of other servers. */
   local: ((selector: HistorySelector) => Promise<LocalSeries>) | null
@@ -103,7 +103,7 @@ function upSelector(
   }
 }
 
-/** Several targets may share job and instance, as the paths of a kubelet do. */
+/** The target with the most labels in common. Several may share job and instance, as the paths of a kubelet do. */
 function closest(targets: readonly Target[], labels: Labels): Target | undefined {
   if (targets.length < 2) return targets[0]
   const shared = targets.map(
@@ -139,7 +139,7 @@ class OutageFinder {
         replica === 0 ? local : null,
         columns,
       )
-      // A failed scrape ends the target's other series
+      // Turn `up` 0 into a staleness marker, because a failed scrape ends the target's other series
       for (let i = 0; i < columns.length; i++) if (columns.values[i] === 0) columns.bits.set(markerBits, i * 2)
       if (!isFirst) found.set(replica, this.#merge())
     }

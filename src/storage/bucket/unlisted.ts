@@ -6,7 +6,8 @@ import { allTime } from './ranges.ts'
 import type { Unlisted } from './query-access.ts'
 
 /**
- * Prometheus cuts a block an hour after its end, so an outage does not concern queries and rules over the last hour.
+ * The bucket has no samples that are younger than this, because Prometheus cuts a block an hour after its end. So an
+ * outage of the bucket does not affect queries and rules over the last hour.
  */
 export const uploadDelayMs = 3_600_000
 /** A server that had uploaded nothing for this long is not expected to do so again. */

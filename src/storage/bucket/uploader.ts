@@ -61,7 +61,7 @@ export class Uploader {
     for (const ulid of names) await this.#forget(ulid, inBucket)
   }
 
-  /** Removes a block here, and what was uploaded of it unless it is complete. */
+  /** Removes a waiting block from the disk. If its upload is incomplete, also removes its objects from the bucket. */
   async #forget(ulid: string, inBucket: Uploaded): Promise<void> {
     const { disk, directory } = this.#deps
     try {

@@ -1,5 +1,5 @@
-// Compares the series of a local window with this server's blocks in the bucket. Both are sorted by labels, so it holds
-// one series of the window and one batch of chunks for each block.
+// Compares the local samples of a window (the time range of one upload) with this server's blocks in the bucket. Both
+// sides are sorted by labels, so only one local series, and one batch of chunks for each block, are in memory.
 import { Cancel } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { forgetResets } from '../../core/model/histogram-reset.ts'
@@ -89,7 +89,7 @@ export class WindowDifference {
   }
 }
 
-/** Marks the local samples that the bucket has. Returns false if it has others as well. */
+/** Marks the local samples that the bucket has. Returns false if the bucket has samples that `local` lacks. */
 function markSamples({ samples }: BucketSeries, local: SampleColumns, isKnown: Uint8Array): boolean {
   let found = 0
   for (let i = 0, k = 0; i < samples.length; i++) {
@@ -102,8 +102,8 @@ function markSamples({ samples }: BucketSeries, local: SampleColumns, isKnown: U
 }
 
 /**
- * The same if the bucket has only downsampled points, so that only numbers of samples can be compared. Points leave out
- * NaN.
+ * Like `markSamples`, for downsampled points. Only numbers of samples can be compared. Downsampling leaves out NaN, so
+ * local NaN samples count as known.
  */
 function markPoints(
   { samples: counts, resolutionMs }: BucketSeries,

@@ -1,8 +1,8 @@
-// Makes the block that brings the bucket up to date for one window: the samples of all shards, without those that the
-// bucket has. Usually it has none of that time, and the block is the whole window.
+// Makes the block that brings the bucket up to date for one window, usually of two hours: the samples of all shards,
+// without those that the bucket has. Usually the bucket has none of that time, and the block is the whole window.
 //
 // Several nodes of a hive may do this at once. Their blocks have different names, since their bytes may differ. If they
-// have the same samples, they also have the same source, so that readers and compactors drop all but one.
+// have the same samples, they also list the same source in meta.json, so that readers and compactors keep only one.
 import { finishSteps } from '../../core/base/steps.ts'
 import { labelsEqual, printLabels, type Labels } from '../../core/model/labels.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -33,7 +33,7 @@ import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 export type CollectedWindow = Readonly<{
   startMs: number
   endMs: number
-  /** It is removed afterwards. */
+  /** The working directory, which `prepareUpload` removes at its end. */
   directory: string
   /**
    * Paths of the blocks in `from`, by default the directory. Of samples with the same time, that of the first block
@@ -41,11 +41,11 @@ export type CollectedWindow = Readonly<{
    */
   parts: readonly string[]
   from?: string
-  /** The source of the new block. By default, it follows from the content. */
+  /** The ULID that the new block lists as its source. By default, it is derived from the content. */
   source?: string
   /** Whether the bucket has lost a block of this time. The new one replaces it, so only intact raw blocks count. */
   isLost?: boolean
-  /** Those that the storage had applied before. Samples that match one were therefore written after it. */
+  /** The deletions that the storage had already applied. Samples that match one were therefore written after it. */
   deletions: readonly Deletion[]
 }>
 export type WindowDependencies = BlockAccess &
@@ -56,7 +56,7 @@ export type WindowDependencies = BlockAccess &
     /** The external labels of this server, and the name of this node. */
     labels: Labels
     node: string
-    /** Those of the window's deletions that apply to the bucket's blocks. Default: all. */
+    /** The subset of the window's deletions that applies to the bucket's blocks. Default: all. */
     deletionsInBucket?: readonly Deletion[]
   }>
 
@@ -128,8 +128,8 @@ async function writeAdded(
   const tests = deletions.flatMap((deletion) =>
     overlap(deletion, { startMs, endMs }) ? [{ deletion, matches: seriesTest(deletion) }] : [],
   )
-  // Only blocks with equal exemptions can be merged, so it claims those of the present blocks, and those that its
-  // samples need
+  // The new block is exempt from the deletions that its samples match (deletions.ts). It also copies the exemptions of
+  // the present blocks, because only blocks with equal exemptions can be merged
   const shared = present.flatMap(({ exemptions = [] }) =>
     exemptions.filter((one) => overlap(one, { startMs, endMs: endMs - 1 }) !== null),
   )
@@ -139,7 +139,7 @@ async function writeAdded(
   try {
     const cache = new PageCache(cacheBytes)
     for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
-    // Of a time that the bucket has, usually nothing is written
+    // If the bucket already has blocks of this time, usually nothing is written, so no space is needed
     if (present.length === 0)
       finishSteps(checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, directory))
 
@@ -151,8 +151,8 @@ async function writeAdded(
       writer.add(labels, joinChunks(inCommonEncodings(added)))
       bounds.startMs = Math.min(bounds.startMs, added[0]!.minTime)
       bounds.endMs = Math.max(bounds.endMs, added.at(-1)!.maxTime)
-      // A window's first block also claims those that it needs once it is downsampled, when points reach into the
-      // deleted time
+      // A window's first block is exempt even if it has no sample in the deleted time, because its downsampled points
+      // may later reach into that time
       for (const { deletion, matches } of tests)
         if (matches(labels) && (present.length === 0 || hasSampleIn(added, deletion))) exempt.add(deletion.id)
     }

@@ -12,7 +12,7 @@ export function hasDenseBlocks(disk: Disk, directory: string): boolean {
   return blockNames(disk, directory).some((name) => ifUsable(() => isDense(readMeta(disk, `${directory}/${name}`))))
 }
 
-/** For those who make or restore a snapshot or backup with dense blocks. */
+/** The message for users who make or restore a snapshot or backup with dense blocks. */
 export function denseNotice(directory: string): string {
   return (
     `Some blocks are dense. For Prometheus, or Promhive before ${denseLayout.needs}, convert them: ` +
@@ -20,7 +20,10 @@ export function denseNotice(directory: string): string {
   )
 }
 
-/** False for a snapshot or backup, which has a folder promhive/ only for the mark. */
+/**
+ * Whether a server has run on the directory. A snapshot or backup with dense blocks has a folder promhive/ too, but its
+ * only file is the stub of a layout.json that `markDense` writes, which `hasLayout` does not count.
+ */
 export function isUsedByServer(disk: Disk, directory: string): boolean {
   const own = `${directory}/promhive`
   return disk.exists(own) && (disk.list(own).join() !== 'layout.json' || hasLayout(disk, directory))
@@ -30,6 +33,7 @@ export function isUsedByServer(disk: Disk, directory: string): boolean {
 export function markDense(disk: Disk, directory: string): void {
   const own = `${directory}/promhive`
   const layout = readLayout(disk, `${own}/layout.json`)
+  // A string says why the file is unusable. Without a valid layout, as in a snapshot, only a stub is written
   if (typeof layout !== 'string') return writeLayout(disk, own, { ...layout, version: denseLayout.version })
 
   makeDurableDirectory(disk, own)

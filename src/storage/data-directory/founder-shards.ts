@@ -1,5 +1,6 @@
-// Lets a single server found a hive with another number of shards. As with a backup, all samples become foreign blocks,
-// which the hive imports. Only the heads are written; the other blocks are hard links.
+// Lets a single server found a hive with another number of shards. As with a backup, all samples are "sealed": they
+// become foreign blocks, which belong to no shard, and which the hive imports. Only the heads are written; the other
+// blocks are hard links.
 //
 //   prepareResharding   seals the samples in promhive/resharding/, and removes nothing
 //   (the hive)          writes promhive/member.json, which decides the outcome
@@ -47,6 +48,7 @@ export async function prepareResharding(workers: StorageWorkers, deps: Reshardin
   return true
 }
 
+/** Why the shards cannot be changed; null if they can. */
 async function obstacleOf(
   workers: StorageWorkers,
   { disk, dataDirectory }: ReshardingDependencies,

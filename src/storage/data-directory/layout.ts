@@ -1,5 +1,5 @@
-// ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in
-// order.
+// ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run was shut
+// down cleanly.
 import { utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
@@ -17,7 +17,7 @@ const layoutShape = object({
       : fail(path, `${JSON.stringify(value)} is not supported`),
   shards: count,
   generation: integer,
-  /** Whether the last run was shut down in order. */
+  /** Whether the last run was shut down cleanly. */
   clean: flag,
   /** The oldest release that can read the directory; missing if an early build of 0.1.0 wrote the file. */
   needs: withDefault(text, ''),
@@ -45,10 +45,10 @@ const newLayout = { version: 1, generation: 1, needs: '', hive: undefined, salt:
 /** Where a founder prepares its samples for another number of shards (founder-shards.ts). */
 export const reshardingDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/resharding`
 
-/** All that layout.json says in a snapshot or a restored directory with dense blocks, until a storage opens it. */
+/** The whole content of layout.json in a snapshot or restored directory with dense blocks, until it is opened. */
 export const layoutStub = JSON.stringify(denseLayout)
 
-/** Also true of a used data directory into which such a snapshot has been copied. */
+/** Whether layout.json is `layoutStub`. Also true of a used data directory into which such a snapshot was copied. */
 export function hasLayoutStub(disk: Disk, dataDirectory: string): boolean {
   const path = `${dataDirectory}/promhive/layout.json`
   return ifUsable(() => utf8Text(disk.read(path))) === layoutStub
@@ -109,7 +109,7 @@ export function openLayout(
   return { layout: { ...newLayout, shards, clean: false }, damaged: true }
 }
 
-/** Returns the layout, or the problem with the file. */
+/** Returns the layout, or a string with the problem if the file is missing or damaged. */
 export function readLayout(disk: Disk, path: string): Layout | string {
   const layout = readState(disk, path, format) ?? 'the file is missing'
   if (typeof layout !== 'string' && (layout.shards & (layout.shards - 1)) !== 0)

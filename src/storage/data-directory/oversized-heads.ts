@@ -3,8 +3,8 @@
 // blocks, saves a snapshot without them, and ends. These are the steps of a running shard, so a crash at any point
 // loses nothing.
 //
-// A replica in a hive can only give up series that have ended: other nodes have refs to the rest, and its log is not
-// read here.
+// A replica in a hive can only remove series that have ended from its head: other nodes still refer to the rest by
+// number, and the hive's log is not read here.
 import type { Logger } from '../../core/base/logger.ts'
 import type { MemoryBudget } from '../../core/base/memory/memory-budget.ts'
 import type { Disk } from '../../core/ports/disk.ts'

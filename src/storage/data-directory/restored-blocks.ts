@@ -1,6 +1,6 @@
 // The list of the blocks that `restore-backup` has written. Only their samples are known to be older than a deletion
-// that the backup lacks. The list lies beside the origin (src/storage/shards/shared/origin-file.ts), and moves into
-// promhive/ with it.
+// that the backup lacks. The list lies beside the file that says which storage the backup is from, its origin
+// (src/storage/shards/shared/origin-file.ts), and moves into promhive/ with that file.
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { list, object, text } from '../../core/base/shape.ts'

@@ -29,7 +29,7 @@ export class RunningLayout {
     if (!this.isDense) this.#write({ version: denseLayout.version })
   }
 
-  /** For a start: dense blocks may have been copied into the directory, or the last one may have expired. */
+  /** Updates the version at a start: dense blocks may have been copied in, or the last one may have expired. */
   matchBlocks(): void {
     this.#attempt(() => {
       if (hasDenseBlocks(this.#deps.disk, this.#dataDirectory)) this.markDense()
@@ -44,7 +44,7 @@ export class RunningLayout {
     this.#attempt(() => this.#write({}))
   }
 
-  /** Notes that the run has ended in order. */
+  /** Records a clean shutdown. */
   close(): void {
     this.#write({ clean: true })
   }

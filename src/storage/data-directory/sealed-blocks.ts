@@ -1,6 +1,7 @@
-// Seals a data directory: turns all its samples into foreign blocks, which a hive with any number of shards can read. A
-// node does this when it joins a hive with data of its own, whether it ran alone before or was a member of a displaced
-// hive. There are two steps, and each can be repeated after a crash:
+// Seals a data directory: turns all its samples into foreign blocks. These belong to no shard, so a hive with any
+// number of shards can read them. A node does this when it brings data of its own into a hive: it ran alone before, or
+// its former hive has been displaced by an older one of the same name. There are two steps, and each can be repeated
+// after a crash:
 //
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
 //   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to
@@ -26,6 +27,7 @@ export type SealDependencies = Readonly<{
   origin: () => Promise<StorageOrigin | null>
 }>
 
+/** Where the sealed blocks wait, after `startOver`, until the hive's nodes have got them. */
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
 const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
 
@@ -37,7 +39,7 @@ export function isSealed(disk: Disk, dataDirectory: string): boolean {
 /**
  * Writes all samples as foreign blocks to `target`, and leaves the storage as it is.
  * @param write writes the head as blocks into the given directory, and links the blocks that the storage has open.
- * @param target with another directory than the default, the data directory does not count as sealed.
+ * @param target `isSealed` and `startOver` look only at the default, so another directory does not trigger a reset.
  */
 export async function seal(
   deps: SealDependencies,
@@ -108,7 +110,8 @@ export function removeOldBlocks(disk: Disk, dataDirectory: string): void {
 /** Links the sealed blocks into the data directory, once. To be called before the storage opens its blocks. */
 export function placeSealed(disk: Disk, dataDirectory: string, node: number): void {
   const brought = broughtDirectory(dataDirectory)
-  // This empty file says that a node has got the blocks. brought-blocks.ts removes the directory later
+  // The empty file `told-‹node›` records that this node has got the blocks. brought-blocks.ts writes such files for the
+  // other nodes, and finally removes the directory
   const marker = `${brought}/told-${node}`
   if (!disk.exists(brought) || disk.exists(marker)) return
 

@@ -37,7 +37,7 @@ const healthPatterns = [
   /^target_info$/,
 ]
 
-/** Whether the metric shows that monitoring works. Nobody reads such a metric until the night in which it does not. */
+/** Whether the metric shows that monitoring works. Such a metric is needed in an outage, even if never read before. */
 export function isAboutHealth(name: string): boolean {
   return isGenerated(name) || healthPatterns.some((pattern) => pattern.test(name))
 }

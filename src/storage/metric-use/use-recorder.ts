@@ -35,7 +35,7 @@ export type UseRecorderDependencies = Readonly<{
 
 export const collectUseEveryMs = 60_000
 const storeEveryMs = 3_600_000
-/** A longer time between two collections is a freeze, in which nobody could query. */
+/** If more time passes between two collections, the process was frozen. Nobody could query, so it does not count. */
 const intervalMsMax = 5 * collectUseEveryMs
 
 const orNull =
@@ -151,7 +151,7 @@ export class UseRecorder {
     return this.#serial.run(async () => {
       const metrics = this.#table.rows()
       if (metrics.length === 0) return
-      // Also after a failure, so that a full disk gets one warning an hour
+      // Postponed even if the write fails, so that a full disk causes only one warning an hour
       this.#storeAtMs = clock.monotonicMs() + storeEveryMs
       await writeStateAsync(disk, this.#path, format, { metrics }).catch((thrown: unknown) =>
         logger.warn({ err: messageOf(thrown) }, 'Cannot store the record of used metrics'),

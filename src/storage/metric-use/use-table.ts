@@ -9,10 +9,10 @@ import { withoutPartSuffix } from './metric-kinds.ts'
 const dayMs = 86_400_000
 /** A metric that nobody has read counts as unused after this time. */
 export const observedMsMin = 7 * dayMs
-/** One that has been read counts as used for this long, which covers a quarterly report. */
+/** A metric that has been read counts as used for this long, which covers a quarterly report. */
 export const idleMsMin = 100 * dayMs
 
-/** Senders choose the names. Metrics beyond these limits are not observed, and so never count as unused. */
+/** Names come from outside, so they are limited. Further metrics are not observed, and so never count as unused. */
 const rowsMax = 50_000
 const nameLengthMax = 256
 

@@ -14,7 +14,7 @@ export type SendFloat = (labels: Labels, value: number) => void
 const floatValue = new Float64Array(1)
 const floatBits = new Uint32Array(floatValue.buffer)
 
-/** Returns a function that adds floats to a request. `former` encodes their labels each time. */
+/** Returns a function that adds floats to a request. The builder `former` only encodes their labels, each time. */
 export function floatSender(
   former: WriteRequestBuilder,
   request: WriteRequestBuilder,

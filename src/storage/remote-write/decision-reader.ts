@@ -1,5 +1,5 @@
-// Fetches the storage's decisions (../shards/shared/decisions.ts) on the records of one log shard, many with each
-// request.
+// Fetches the storage's decisions (../shards/shared/decisions.ts) on the records of one log shard: which samples it has
+// stored in order, stored as late ones, or dropped. One request covers many records.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeDecisions, type DecisionRange } from '../shards/shared/decisions.ts'
 

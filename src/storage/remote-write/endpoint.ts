@@ -45,6 +45,7 @@ export class Endpoint {
   #writeShards: WriteShard[] = []
   #reading: Reading
   readonly #wake: Wake
+  /** Only encodes labels, and builds no requests. */
   readonly #former: WriteRequestBuilder
   readonly #rates = new WriteShardRates()
   readonly #router: SampleRouter
@@ -98,8 +99,8 @@ export class Endpoint {
   }
 
   /**
-   * Starts reading after the bases. Records before the position of the slowest write shard only update the series, and
-   * are not sent.
+   * Starts reading after the bases, which are checkpoints of the series refs. Records before the position of the
+   * slowest write shard only update the series, and are not sent.
    */
   #open(done: readonly Positions[]): LogMerge {
     const { shards, bases, log } = this.#deps
@@ -179,6 +180,7 @@ export class Endpoint {
       : new WriteRequestV1()
   }
 
+  /** Registers a series that the log announces with the labels in `bytes[from, to)`. Returns its number. */
   readonly #add = (bytes: Uint8Array, from: number, to: number): number => {
     const start = untagged(bytes, from, to)
     const labels = this.#deps.relabel(decodeLabels(bytes.subarray(start, to)))
@@ -338,6 +340,7 @@ export class Endpoint {
   async #take({ shard, record, decisions: known }: DecidedRecord): Promise<void> {
     const { offset, publisher, sequence, bytes, isRebuilt } = record
     const announced = this.#announced[shard]!
+    // The fixed cost of a record, counted in samples
     this.#samplesInSlice += 50
     const isNew = offset >= this.#at[shard * 2]!
     announced.followSplit(bytes)
@@ -376,8 +379,8 @@ export class Endpoint {
   }
 
   /**
-   * The type of a new series may be known only since its record was written, and after a restart only once its target
-   * is scraped.
+   * Waits until the cache of metadata is newer than the record, because a new series' type may have been reported only
+   * then. After a restart, also waits for the first scrapes if types are missing.
    */
   async #awaitMetadata(stateless: StatelessSeries, { refs }: AnnouncedSeries, bytes: Uint8Array): Promise<void> {
     const { metadata } = this.#deps
@@ -387,6 +390,7 @@ export class Endpoint {
     while (!this.#stopping && metadata?.mayLack(this.#appendedMs) === true && lacks()) await metadata.since(Infinity)
   }
 
+  /** The shard's number for log messages. */
   #shown(shard: number): number {
     return this.#deps.log.shardShown ?? shard
   }
@@ -400,7 +404,8 @@ export class Endpoint {
 
   #route(record: RoutedRecord): void {
     const { shard, batch, decisions } = record
-    // After the repeated requests, the reader returns to the slowest write shard. So only their first record counts.
+    // While requests are repeated, only their first record sets the pace, because the reader afterwards returns to the
+    // position of the slowest write shard.
     if (this.#reading.state !== 'repeating' || this.#pace.unsent === undefined) {
       this.#pace.read(batch, decisions)
       for (const writeShard of this.#writeShards) writeShard.limitSpan()

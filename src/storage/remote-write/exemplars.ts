@@ -26,8 +26,8 @@ export function exemplarsByRef(batch: WriteBatch, decisions: Uint8Array | null):
 }
 
 /**
- * Removes the exemplars that go with a sample. Newer ones wait for a later one, so that all refs of a series stay in
- * order.
+ * Removes and returns the exemplars to send with a sample. Exemplars that are newer than the sample wait for a later
+ * sample of the record, if there is one, so that they stay in order across all refs of a series.
  */
 export function takeExemplars(all: RecordExemplars | null, ref: number, timeMs: number): SentExemplar[] | undefined {
   const own = all?.get(ref)

@@ -100,7 +100,7 @@ export class LogMerge {
     return this.#sources.every(({ shard, next, head }) => head === null && next > (this.until?.[shard] ?? -1))
   }
 
-  /** Whether the storage has yet to decide on the next record. */
+  /** Whether the next record waits for the storage to apply it, which decides which of its samples are sent. */
   get isWaiting(): boolean {
     return this.#sources.some(({ head }) => head !== null)
   }

@@ -122,7 +122,7 @@ type Running = {
   readonly metadata: MetadataSender | null
   readonly metrics: EndpointMetrics
 }
-/** `unwritten` is set if the base could not be written to disk. */
+/** `unwritten` has the base's content if it could not be written to disk. */
 type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
 export class RemoteWrite implements Backlog {
@@ -290,6 +290,7 @@ export class RemoteWrite implements Backlog {
     await this.#addBase(shard, base, takenMs)
   }
 
+  /** The shard's number for log messages. */
   #shown(shard: number): number {
     return this.#deps.log.shardShown ?? shard
   }
@@ -462,7 +463,7 @@ export class RemoteWrite implements Backlog {
     if (log.bytes - this.#bytesAtBase >= newBaseBytes || this.#bases.some(isDue)) await this.#takeBases(clock.nowMs())
 
     const tooMuch = log.bytes > bytesMax
-    // While head snapshots hold records that are already released here, giving up more would free no file
+    // While head snapshots still need records that remote write has released, dropping more would free no file
     const isHeld = log.isShared !== true && this.#bases.some((bases, shard) => log.first(shard) <= bases[0]!.offset)
     const expired = new Map<number, number>()
     for (const [shard, [, second]] of this.#bases.entries())
@@ -489,7 +490,8 @@ export class RemoteWrite implements Backlog {
     const { log } = this.#deps
     const bytesBefore = log.bytes
     await log.keepFrom(shard, this.#bases[shard]![0]!.offset + 1)
-    // The growth since the newest bases still counts. Otherwise a log at its limit would get no further ones
+    // Subtract the released bytes, so that the growth since the newest bases still counts. Otherwise a log at its size
+    // limit would get no further bases
     this.#bytesAtBase = Math.max(0, this.#bytesAtBase - Math.max(0, bytesBefore - log.bytes))
   }
 

@@ -7,6 +7,9 @@
 //   another sender   ───────────────●━━━━━┳━━━━━━━━━━━━━━━━━━▶
 //                              └ leadMs ──┘ a request that begins after this waits
 //
+// Senders are compared by marks. A record's mark has the time of the newest sample up to that record (`sampleMs`), and
+// the time at which the record was written (`writtenMs`).
+//
 // The slowest sender never waits, so there is no deadlock. The times at which records were written would be simpler to
 // compare, but a client can write hours of samples in seconds.
 //
@@ -46,8 +49,8 @@ const trialMsMax = 30_000
 const probeEveryMs = 15_000
 
 /**
- * `marks`: those of the oldest unsent samples of the hive's other shards, unless they have none. `sentMs`: the highest
- * of all shards, as in `EndpointPositions`.
+ * `marks`: for each other shard of the hive that has unsent samples, the mark of the oldest ones. `sentMs`: the highest
+ * `EndpointPositions.sentMs` of all shards.
  */
 export type HiveProgress = Readonly<{ marks: ReadonlyMap<number, Mark>; sentMs: number }>
 /** Never rejects. */
@@ -67,7 +70,7 @@ export type PaceDependencies = Readonly<{
 
 type OtherShard = {
   readonly mark: Mark
-  /** Since when it could have made progress, on the monotonic clock and on `Pace.#upMs`. */
+  /** Since when the shard could have made progress, on the monotonic clock and on `Pace.#upMs`. */
   since: Readonly<{ ms: number; upMs: number }>
   /** When the running trial began. */
   triedMs: number | null
@@ -156,7 +159,8 @@ export class Pace {
     const isAheadHere = (): boolean => mark.sampleMs - (this.#oldest() ?? mark).sampleMs > leadMs
     if (otherShards === undefined) return !isAheadHere()
     if (!isAheadHere() && mark.sampleMs <= this.#othersUntilMs && !this.#isAheadOfOthers(mark)) return true
-    // Otherwise progress is stored before a request, and two shards could wait for each other's outdated marks.
+    // Publish the mark now. Progress is usually stored only before a request, so two waiting shards could otherwise
+    // wait for each other's outdated marks.
     const { unsent } = this
     if (!isSameMark(unsent, this.#published) && (await publish()) === true) this.#published = unsent
     if (isAheadHere()) return false
@@ -185,7 +189,7 @@ export class Pace {
     const awaited = [...this.#others].filter(
       ([, { mark, isLeftBehind }]) => !isLeftBehind && mark.sampleMs >= this.sentMs - leftBehindMs,
     )
-    // The rest make no progress because they wait for these
+    // Only the slowest shards can count as stuck. The others make no progress because they wait for those
     const oldestMs = smallest(awaited.map(([, { mark }]) => mark.sampleMs))
     const slowest = awaited.filter(([, { mark }]) => mark.sampleMs <= oldestMs + leadMs).map(([shard]) => shard)
     // A mark is in the future after the clock was set back.
@@ -222,7 +226,7 @@ export class Pace {
     this.sentMs = Math.max(this.sentMs, mark.sampleMs)
     for (const [shard, other] of this.#others) {
       if (other.triedMs === null) continue
-      // A trial that took long has waited for the end of an outage, and so may the other shard
+      // A slow trial means that the receiver was down, which may also be why the other shard made no progress
       if (nowMs - other.triedMs < trialMsMax) this.#leaveBehind(shard, other)
       else other.since = this.#now()
       other.triedMs = null

@@ -4,8 +4,8 @@
 export type Positions = Float64Array
 /**
  * Places a record in time, by which senders keep pace (pace.ts). `writtenMs` is when it was written to the log.
- * `sampleMs` is the time of the newest sample up to that record, so old timestamps among new ones have no effect. Those
- * in the future count as the time of writing.
+ * `sampleMs` is the time of the newest sample up to that record, so old timestamps among new ones have no effect.
+ * Timestamps in the future count as the time of writing.
  */
 export type Mark = Readonly<{ sampleMs: number; writtenMs: number }>
 /** The progress of an endpoint: a row for each write shard, or a single row if nothing was pending. */

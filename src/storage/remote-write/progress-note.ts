@@ -20,7 +20,7 @@ export class ProgressNote {
     this.#paths = paths
   }
 
-  /** Never rejects: sending must continue while the disk is full, which the periodic save of the progress logs. */
+  /** Never rejects: sending must continue while the disk is full. The periodic save of the progress logs the error. */
   write(text: string): Promise<void> {
     if (this.#waiting === null) this.#last = this.#last.then(() => this.#writeWaiting()).catch(() => {})
     this.#waiting = text

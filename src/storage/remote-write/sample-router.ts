@@ -33,7 +33,7 @@ type SampleRouterDependencies = Pick<EndpointDependencies, 'options' | 'log' | '
     stateless: StatelessSeries | null
   }>
 
-/** What the endpoint may replace between two records. `announced` is that of the record's log shard. */
+/** The state that the endpoint may replace between two records. `announced` has the refs of the record's log shard. */
 type ReaderState = Readonly<{
   series: SentSeries
   announced: AnnouncedSeries
@@ -90,7 +90,8 @@ export class SampleRouter {
     const { length, histograms } = batch
     const exemplars = this.#exemplarsOf(batch, decisions)
     const filter = new SampleFilter(options, reader.series, this.#stateless, clock.nowMs())
-    // A shard without newer samples accepts old ones, but the receiver has the samples of all shards.
+    // A storage shard without newer samples accepts old ones. The receiver may refuse them, because it has the newer
+    // samples of the other shards.
     const doubtfulMs = isUnchecked ? Infinity : batch.appendedMs - receiverBoundMs
     const taking: Taking = { shard, offset, batch, decisions, isUnchecked, reader, filter, doubtfulMs, exemplars }
     const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
@@ -195,8 +196,9 @@ export class SampleRouter {
   }
 
   /**
-   * Null if a sample was not stored. One that is in order in the storage is still late for the receiver if newer ones
-   * were sent before: from a clock that was far ahead, or from the rebuilt records of a lost log.
+   * Which request of a batch gets the sample; null if it was not stored. A sample that is in order in the storage is
+   * still late for the receiver if newer ones were sent before: from a clock that was far ahead, or from the rebuilt
+   * records of a lost log.
    */
   #timingOf(
     { decisions, isUnchecked, doubtfulMs, reader }: Taking,

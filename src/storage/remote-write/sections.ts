@@ -39,8 +39,8 @@ export function wantedSections(all: readonly RemoteWriteOptions[]): WantedSectio
 }
 
 /**
- * Without a recorded section, this is only a URL if the section had no name. Up to 0.3, such a key could have a
- * password.
+ * The redacted URL of stored progress. Without a recorded section, it is taken from the key, which is a URL only if the
+ * section had no name. Up to release 0.3, such a key could contain a password.
  */
 export function urlOf(key: string, { section }: Progress): string {
   return section?.url ?? redactUrl(key.replace(/ \d+$/, ''))

@@ -19,6 +19,7 @@ export class SentSeries {
   readonly #form: SeriesForm = { bytes: new Uint8Array(0), view: new DataView(new ArrayBuffer(0)), start: 0, end: 0 }
   readonly #pages: Page[] = []
   readonly #freePages: number[] = []
+  /** The index of the page that gets new labels; −1 before the first. */
   #open = -1
   #pageOf = new Uint32Array(1024)
   #starts = new Uint32Array(1024)
@@ -30,7 +31,7 @@ export class SentSeries {
   hashes = new Uint32Array(1024)
   /** The time of each series' newest sample that was read. */
   newest = new Float64Array(1024)
-  /** Only for unknown-decisions.ts. */
+  /** The state of series from HA pairs. Only for unknown-decisions.ts. */
   readonly replicas = new PairRows()
   readonly #free: number[] = []
   #count = 0

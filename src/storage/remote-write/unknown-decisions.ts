@@ -1,4 +1,6 @@
-// Handles records for which the storage's decisions are unknown, because their file is damaged or was never written.
+// Handles records for which it is unknown which samples the storage has accepted, because the file with these decisions
+// is damaged or was never written.
+//
 // Such records are sent whole, and the receiver decides: a request that it refuses is sent again in parts
 // (write-shard.ts). Only the duplicates of HA pairs are left out, because a receiver would accept them and mix the
 // samples of both servers.

@@ -9,7 +9,7 @@
 //                                the same request after a wait, which doubles each time
 //
 // A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of
-// their own, and a refused request with such samples, or doubtful ones, is sent again in halves.
+// their own, and a refused request is sent again in halves if the receiver may have refused only some of its samples.
 import { base64 } from '../../core/base/bytes.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -62,7 +62,7 @@ type Draft = {
 
 /**
  * A receiver may refuse a whole backlog, which must not take a request for each sample. So each timing has an allowance
- * of splits, which grows by each sample that is accepted, up to `splitsMax`. That for samples in order also grows by
+ * of splits, which grows by each sample that is accepted, up to `splitsMax`. The allowance of `inOrder` also grows by
  * `splitsPerBatch`. The others start small, because many receivers accept no old or late sample at all.
  */
 const splitsMax = 8_192
@@ -213,6 +213,7 @@ export class WriteShard {
     this.#wake.now()
   }
 
+  /** Finishes the drafts, and queues them as one batch. */
   #seal(): void {
     const requests: Request[] = []
     for (const timing of timings) {

@@ -1,5 +1,6 @@
 // Chooses the blocks that are converted to dense ones (--storage.dense-after), and keeps the progress for metrics and
-// pages. rewrite-driver.ts has them rewritten. Before the first one, older releases are locked out.
+// pages. rewrite-driver.ts has them rewritten. Before the first conversion, releases that cannot read dense blocks
+// are locked out of the data directory and the hive.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { lacksRoom } from '../../core/ports/disk-reserve.ts'

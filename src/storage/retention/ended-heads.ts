@@ -1,6 +1,7 @@
-// Copies of whole windows need the samples of all shards. But a shard cuts a window only when newer samples arrive, so
-// a shard whose series have all ended keeps its last samples in the head. Such heads are written to blocks of their
-// own, which only the copies read: ‹data›/promhive/ended/‹ULID›/.
+// Supports --storage.whole-blocks.path, which gets a copy of each window as one block with the samples of all shards.
+// A shard cuts a window only when newer samples arrive, so a shard whose series have all ended keeps its last samples
+// in the head. Such heads are written to blocks of their own, which are read only to make those copies:
+// ‹data›/promhive/ended/‹ULID›/.
 import { largest, smallest } from '../../core/base/extremes.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -18,7 +19,7 @@ export type EndedHeadsDependencies = Readonly<{
 }>
 
 /**
- * `ended`: number of these heads. `blocks` have their samples;
+ * `ended`: the number of ended heads. `blocks` have their samples;
  * `headFromMs` is the start of the oldest window that is neither in these nor in the usual blocks.
  */
 export type WrittenHeads = Readonly<{ ended: number; headFromMs: number; blocks: readonly BlockMeta[] }>

@@ -1,6 +1,6 @@
 // ‹data›/promhive/expired.json: up to which time retention has removed blocks. By this record, `promhive migrate
 // --finish` tells an expired block from a lost one, whose original it must keep. emptied.json beside it has the times
-// of the blocks of which retention rules have left nothing.
+// of the blocks from which retention rules have removed all samples.
 import { messageOf } from '../../core/base/errors.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import type { Logger } from '../../core/base/logger.ts'

@@ -4,7 +4,7 @@
 import type { Clock } from '../../core/ports/clock.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 
-/** Least time between the two. It is longer than a query may use what it knows of the storage's oldest samples. */
+/** The least time between announcement and removal. It is longer than queries cache which times the storage covers. */
 export const noticeMsMin = 60_000
 
 type Plan = Readonly<{ beyondTime: string[]; beyondSize: string[] }>
@@ -33,7 +33,8 @@ export class LeavingBlocks {
     const wanted = new Set([...plan.beyondTime, ...plan.beyondSize])
     const leaving = uploaded.filter(({ ulid }) => wanted.has(ulid))
     this.#untilMs = leaving.reduce((end, { maxTime }) => Math.max(end, maxTime), this.#untilMs)
-    // Each block waits for itself, because other nodes must also learn of the upload of an old one that came late
+    // Each block has its own delay, even within a time that was announced before. An old block may have been uploaded
+    // late, and other nodes must first learn of that upload
     this.#announced = new Map(
       leaving.flatMap(sourcesOf).map((source) => [source, this.#announced.get(source) ?? nowMs + noticeMs]),
     )

@@ -78,7 +78,7 @@ export class Shipping {
   #failed: FailedWindow[] = []
   /** Since when `#failed` has had a new window, on the monotonic clock; Infinity if it has none. */
   #stalledSinceMs = Infinity
-  /** The end of the bucket's samples after this node's last upload. */
+  /** The end of this server's blocks in the bucket after this node's last upload; −∞ before the first. */
   shippedUntilMs = -Infinity
 
   constructor(deps: ShippingDependencies) {

@@ -62,7 +62,8 @@ export class HistoryState {
   }
 
   get coverage(): Coverage {
-    // It outlasts a change of labels, because blocks that are no longer this server's count as lost
+    // Only the bucket is compared, not the labels. The coverage stays valid after a change of labels, because blocks
+    // that are no longer this server's count as lost
     const bucketOf = (target: string): string => target.replace(/ \{.*/s, '')
     return this.#recorded !== null && bucketOf(this.#recorded.target) === bucketOf(this.target)
       ? this.#recorded.coverage
@@ -94,7 +95,7 @@ export class HistoryState {
     }
   }
 
-  /** Those of the deletions that the storage has not applied. */
+  /** Filters out the deletions that the storage has applied. */
   unapplied(deletions: readonly Deletion[]): Deletion[] {
     const applied = new Set(this.#deletions.map(({ id }) => id))
     return deletions.filter(({ id }) => !applied.has(id))

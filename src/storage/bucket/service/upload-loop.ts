@@ -12,7 +12,7 @@ import type { Shipping } from './shipping.ts'
 
 /** How often new blocks are looked for, to upload them. */
 const uploadEveryMsUsual = 30_000
-/** The wait after the start, during a backlog, and when uploads become the work of this node of a hive. */
+/** The wait after the start, during a backlog, and after a hive has reassigned its work. */
 const shortWaitMs = 3_000
 /** The wait after a failure in a hive. It is short, because often a node has only just joined or left. */
 const hiveRetryMs = 10_000
@@ -146,7 +146,7 @@ export function startUploadLoop({
     if (!isClosed) timer = clock.after(delayMs, () => void run())
   }
 
-  // `check` returns true for a while after the wall clock has jumped ahead, and the work is then skipped
+  // `ClockJump.check` returns true for a while after the wall clock has jumped ahead, and the work is then skipped
   const uploadJump = new ClockJump(clock, trustAfterMs.uploads)
   const retentionJump = new ClockJump(clock, trustAfterMs.retention)
   const run = async (): Promise<void> => {

@@ -32,7 +32,7 @@ export type CleanedBlock = Readonly<
   )
 >
 
-/** The output of a tool is its log. */
+/** Logs nothing, because the tool's own output reports each removal. */
 function removeBlock(bucket: Bucket, block: BucketRemoval, nowMs: number): Promise<void> {
   return removeBlocks({ bucket, clock: { nowMs: () => nowMs }, logger: silentLogger }, [block])
 }

@@ -10,7 +10,7 @@ import { isKnown } from '../identity/rename-check.ts'
 import { livenessOf, refuseIfRunning, type Liveness, type LivenessOptions } from './liveness.ts'
 import type { OpenedBucket } from './opened-bucket.ts'
 
-/** The server may since have changed to other labels, under which it is called the successor. */
+/** `successor`: the server's latest labels, if it has changed them since, and whether it is running under those. */
 export type ReleasePlan = Readonly<{
   labels: Labels
   claims: readonly Claim[]

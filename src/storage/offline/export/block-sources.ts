@@ -12,7 +12,7 @@ export function hasSourcesOf(whole: BlockMeta, part: BlockMeta): boolean {
   return new Set(sourcesOf(whole)).isSupersetOf(new Set(sourcesOf(part)))
 }
 
-/** The sources that identify no block, because several have them. So it is with the parts of a split block. */
+/** The sources that identify no block, because several have them, as the parts of a split block do. */
 export function sharedSources(blocks: readonly BlockMeta[]): Set<string> {
   const uses = Map.groupBy(blocks.flatMap(sourcesOf), (source) => source)
   return new Set(uses.keys().filter((source) => uses.get(source)!.length > 1))

@@ -19,7 +19,7 @@ export type Export = Readonly<{
   warn: (message: string) => void
 }>
 
-/** Within one directory, the copy replaces the block. A damaged block is then kept as `damaged-‹ULID›`. */
+/** If source and target are the same, the copy replaces the block. A damaged one is then kept as `damaged-‹ULID›`. */
 export function exportDenseBlock(disk: Disk, block: BlockReader, job: Export): void {
   const { source, target, nowMs } = job
   const isInPlace = source === target
@@ -53,7 +53,7 @@ function copyWhatIsReadable(disk: Disk, block: BlockReader, { target, warn }: Ex
 }
 
 function describeCopy(copy: BlockMeta, { meta, isDamaged }: BlockReader, isInPlace: boolean): BlockMeta {
-  // The rest of a damaged block must not claim to have all samples of its sources
+  // The readable rest of a damaged block must not claim to have all samples of its sources
   if (isDamaged) return { ...renamedMeta(copy, copy.ulid), shard: isInPlace ? meta.shard : null }
   if (!isInPlace) return meta.shard === null ? copy : renamedMeta(copy, copy.ulid)
 
@@ -66,8 +66,9 @@ function describeCopy(copy: BlockMeta, { meta, isDamaged }: BlockReader, isInPla
 }
 
 /**
- * Removes the blocks that a crash has left beside their replacements. A dense one would lock other programs out, and
- * the parent of a dense one would count again once that is gone. As in a server, the parents of a damaged block stay.
+ * Removes the blocks that a crash has left beside their replacements. If such a leftover is dense, other programs could
+ * not read the directory. If its replacement is dense, the leftover would be read again after the export has removed
+ * the replacement. As in a server, the parents of a damaged block stay.
  */
 export function removeReplacedBlocks(disk: Disk, directory: string): void {
   const { blocks, obsolete } = openBlocks(disk, new PageCache(0), directory)

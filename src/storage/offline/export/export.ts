@@ -1,5 +1,5 @@
-// Gives Prometheus all samples of a stopped server. Prometheus reads Promhive's blocks, but not its heads, nor dense
-// blocks.
+// `tsdb export`: makes all samples of a stopped server readable for Prometheus. Prometheus reads Promhive's plain
+// blocks, but neither its heads nor its dense blocks.
 //
 //   blocks ── linked or copied, unless the target has them ──▶ target
 //   dense  ── rewritten, unless the target has them ─────────▶ target

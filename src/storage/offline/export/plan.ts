@@ -13,7 +13,7 @@ import { preparedDirectory } from './plain-copies.ts'
 /** `bytes` is its size in Prometheus' format. `isPrepared`: it is dense, and its plain copy exists. */
 export type PlannedBlock = Readonly<{ block: BlockReader; bytes: number; isPrepared: boolean }>
 
-/** For a dense block that is too damaged for an estimate. */
+/** The factor by which a dense block is assumed to grow, if it is too damaged for an estimate. */
 const assumedGrowth = 5
 
 /** The blocks whose samples `target` lacks, or has only in dense form. */
@@ -42,13 +42,14 @@ export function planExport(disk: Disk, blocks: readonly BlockReader[], target: s
  * samples would count against Prometheus' size limit, and make it delete the oldest blocks.
  */
 function originalsOf({ meta, tombstones }: BlockReader, present: readonly BlockMeta[]): BlockMeta[] | null {
-  // The shards of all servers give their sources the same names
+  // The sources of a shard's block identify nothing, because the shards of all servers give them the same names
   if (meta.shard !== null) return null
 
   const originals = present.filter((one) => hasSourcesOf(meta, one))
   const surplus = originals.reduce((sum, { stats }) => sum + stats.numSamples, 0) - meta.stats.numSamples
   if (surplus < 0 || new Set(originals.flatMap(sourcesOf)).size < sourcesOf(meta).length) return null
-  // A merged block takes its deletions along, because Prometheus removes its parents
+  // A plain block with deletions is exported anyway. Prometheus then removes its parents, and with them the deleted
+  // samples
   return isDense(meta) || (surplus === 0 && tombstones.count === 0) ? originals : null
 }
 

@@ -1,5 +1,5 @@
 // Divides a selector whose series are too many for one request. The two parts have a pattern and its negation, so they
-// cover each series once even if the source's lists of labels are incomplete. These only serve to balance the parts.
+// cover each series once even if the source's lists of labels are incomplete. Those lists only balance the parts.
 import { compareText, metricNameLabel } from '../../../core/model/labels.ts'
 import type { DownloadDependencies } from './download.ts'
 import { apiRequest, optionalData, type SourceAddress } from './source-api.ts'
@@ -34,8 +34,8 @@ export async function divideSelector(
 }
 
 /**
- * A pattern that matches some of the different values, but not all: those in which the first character after the common
- * prefix is in a range, such as `node_[m-x].*`. A list of the values would be too long for a URL.
+ * A pattern that matches about half of these distinct values, and never all. It has their common prefix and a range for
+ * the next character, such as `node_[m-x].*`. A list of the values would be too long for a URL.
  */
 export function dividingPattern(values: readonly string[]): string {
   const sorted = values.toSorted(compareText)

@@ -128,7 +128,7 @@ export class SavedResponse {
   readonly status: number
   readonly headers: HttpResponse['headers']
   readonly contentType: string
-  /** As it was sent. */
+  /** The size as it was sent, before decompression. */
   readonly sizeBytes: number
   readonly isGzip: boolean
   readonly #file: DiskFile
@@ -155,7 +155,7 @@ export class SavedResponse {
   }
 
   /**
-   * Passes the body to `take`, which returns how many bytes it has used. It gets the others again with the next piece.
+   * Passes the body to `take`, which returns how many bytes it has used. It gets the rest again with the next piece.
    * Returns what is left at the end. Throws TOO_LARGE if more than `keptBytesMax` are left over.
    */
   async consume(keptBytesMax: number, take: (bytes: Uint8Array) => number): Promise<Uint8Array> {

@@ -12,7 +12,7 @@ export type RetryDependencies = Readonly<{
 }>
 
 const backOff = { firstMs: 500, maxMs: 60_000 }
-/** Together they wait for four minutes, in which a source can restart. */
+/** The waits of these retries add up to four minutes, in which a source can restart. */
 const retriesMax = 10
 const retryAfterMsMax = 10 * 60_000
 

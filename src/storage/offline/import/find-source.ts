@@ -44,7 +44,7 @@ export async function findSource(
       problems.push(`  ${endpoint}: ${messageOf(thrown).split('\n')[0]!}`)
     }
   }
-  // A gateway may forbid the endpoint that it does not know, so such a failure counts only if the other fails too
+  // A gateway may forbid an endpoint that it does not know, so such a failure is thrown only if no endpoint has worked
   if (failures.length > 0) throw failures[0]
 
   const advice = 'A cluster of VictoriaMetrics needs the path /select/0/prometheus, and Mimir /prometheus.'

@@ -1,4 +1,4 @@
-// Merges runs into blocks, which are written beside them.
+// Merges runs, the sorted files of an import (runs.ts), into blocks in the same directory.
 import { newCompaction, type BlockMeta } from '../../tsdb/block/meta.ts'
 import { BlockWriter } from '../../tsdb/block/writer.ts'
 import { samplesPerChunk } from '../../tsdb/chunks/encode.ts'
@@ -14,7 +14,7 @@ const seriesPerCheck = 1024
 /** `joinChunks` joins four chunks of this length. So it joins the short chunks of short windows, but no full ones. */
 const joinedChunkSamples = samplesPerChunk / 4
 
-/** Of samples of a series with the same time, one is kept. */
+/** If a series has several samples with the same time, only one is kept. */
 export function writeBlocks(
   runs: readonly string[],
   deps: RunBlockDependencies,

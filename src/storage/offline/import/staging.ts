@@ -3,6 +3,8 @@
 //
 //   window ─▶ runs ─▶ record ─ … ─▶ block in the folder ─▶ record ─▶ block moved into the data directory
 //
+// A window is a range of time that was read from the source, and its runs are sorted files of its series (runs.ts).
+//
 // Each record replaces state.json. After a crash, files that it does not name are removed, and blocks that it names are
 // moved. So every sample reaches the data directory once.
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -44,12 +46,12 @@ export type ImportState = ReturnType<typeof format.shape>
 
 const stateFile = 'state.json'
 export const lockFile = 'lock'
-/** More runs are merged, because each needs a file descriptor and a buffer. */
+/** Beyond this number, the smallest runs are merged, because each needs a file descriptor and a buffer. */
 const runsMax = 128
 /** A block ends early at this size, or when the disk fills, because its runs take as much space again. */
 const stagedBytesMax = 8e9
 
-/** That of a new import if the folder has none. Throws STORAGE_CORRUPT. */
+/** Returns the state of a new import if the folder has no state.json. Throws STORAGE_CORRUPT. */
 export function readImportState(
   { disk, directory }: Pick<StagingDependencies, 'disk' | 'directory'>,
   nowMs: number,

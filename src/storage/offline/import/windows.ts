@@ -57,7 +57,7 @@ export class WindowReader {
   #selectors: readonly Selector[]
   /** The length of time that a request covers. */
   #requestMs = requestMsFirst
-  /** Null unless a failure suggests that longer requests would fail too. */
+  /** Successful windows since the last failure; null if no failure suggests that longer requests would fail. */
   #windowsSinceFailure: number | null = null
 
   constructor({ selectors, concurrency }: WindowOptions, deps: WindowDependencies) {
@@ -103,7 +103,7 @@ export class WindowReader {
     // Selectors that have succeeded come last, so that they are not read again before each further division
     const at = this.#selectors.indexOf(selector)
     this.#selectors = [...parts, ...this.#selectors.slice(at + 1), ...this.#selectors.slice(0, at)]
-    // The limit was not on time, so windows may grow quickly again
+    // The source's limit was on series rather than on the length of time, so windows may grow quickly again
     this.#windowsSinceFailure = null
     return true
   }
