@@ -49,7 +49,10 @@ export interface Silences {
   onChange(listener: (silence: Silence) => void): () => void
 }
 
-/** A silence that had begun at its last update, or that this update expired, stays so if the clock is set back. */
+/**
+ * The state of a silence at `nowMs`. A silence that was active at its last update, or that this update expired, keeps
+ * that state even if the clock is set back.
+ */
 export function silenceState(
   silence: Pick<Silence, 'startsAtMs' | 'endsAtMs' | 'updatedAtMs'>,
   nowMs: number,
@@ -80,7 +83,7 @@ export interface NotificationLog {
    * @param keepMs see logKeepMs
    */
   record(notification: Notification, keepMs: number): Promise<void>
-  /** Like `record` when nothing was sent: an existing entry keeps its time. */
+  /** Like `record`, but changes an entry although nothing was sent. An existing entry keeps its time of sending. */
   amend(notification: Notification, keepMs: number): Promise<void>
 }
 
@@ -107,7 +110,7 @@ export interface Peer {
   readonly isOutsideHive?: boolean
   /** Whether all members have the same alerts. Default: that depends on the senders. */
   readonly sharesAlerts?: boolean
-  /** While the server's rules may still confirm the stored alerts: when it started, or resumed after a freeze. */
+  /** When the server started, or resumed after a freeze. Set only while its rules may still confirm stored alerts. */
   readonly resumedMs?: number | undefined
   /** Whether this node reaches no other node of its hive. */
   readonly isCutOff?: boolean

@@ -15,7 +15,7 @@ type Entry = Readonly<{
   lists: readonly (readonly [Map<string, Entry[]>, string])[]
 }>
 
-/** Shorter lists take so little time that their length does not matter. */
+/** For `#chooseLists`, every this many entries in a list cost as much as one more list. */
 const longList = 8
 
 export class SilenceIndex {
@@ -83,9 +83,9 @@ export class SilenceIndex {
   }
 
   /**
-   * Where a set of matchers is indexed: under the values of the matcher with the fewest and shortest lists. Thousands
-   * of acknowledgements may have the same `alertname`, and under that, each of their alerts would be tested against all
-   * of them.
+   * Chooses the lists under which a set of matchers is indexed: those for the values of one matcher, preferring few and
+   * short lists. Length matters because thousands of acknowledgements may have the same `alertname`. If they were
+   * indexed under it, each of their alerts would be tested against all of them.
    */
   #chooseLists(matchers: readonly CompiledMatcher[]): [Map<string, Entry[]>, string][] {
     let best: CompiledMatcher | null = null

@@ -43,9 +43,9 @@ import { checkPatterns, keptPatternBytes } from '../../core/model/matching.ts'
 export type SilenceOptions = StateOptions &
   Readonly<{
     random: Random
-    /** Most silences of a tenant, including ended ones; 0 = no limit. */
+    /** The maximum number of silences per tenant, including ended ones; 0 = no limit. */
     silencesMax: number
-    /** Largest silence, in the encoding that Alertmanager stores; 0 = no limit. */
+    /** The maximum size of one silence, in the encoding that Alertmanager stores; 0 = no limit. */
     silenceBytesMax: number
     /** Memory of all silences, as `memoryOfSilence` estimates it. Default: no limit. */
     memoryBytesMax?: number
@@ -175,7 +175,7 @@ export class SilenceStore implements Silences, GossipedState {
     return this.#versions.get(id)?.mesh ?? null
   }
 
-  /** All that `version` finds. */
+  /** All stored versions, including the records of schedules and silences that are only remembered. */
   versions(): MapIterator<Version> {
     return this.#versions.values()
   }
@@ -224,8 +224,8 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /**
-   * A change is visible only once it is synced. The next change of that silence waits, or it would start from the old
-   * version.
+   * Runs the changes of one silence one after the other. A change is visible only once it is synced, so a concurrent
+   * one would start from the old version.
    */
   async #inOrder<T>(id: string, change: () => Promise<T>): Promise<T> {
     const result = this.#changing.get(id)?.then(change, change) ?? change()
@@ -402,8 +402,8 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /**
-   * An occurrence of a schedule stays expired, even if it was edited later on a peer that had not heard of that.
-   * Returns the version that overrides such an edit; null for anything else.
+   * Keeps an expired occurrence of a schedule expired, even if a peer that had not heard of the expiry has edited it
+   * since. Returns the version that overrides such an edit; null if `received` is no such edit.
    */
   #endedAgain(received: MeshSilence): MeshSilence | null {
     const known = this.version(received.silence.id)
@@ -532,7 +532,10 @@ export class SilenceStore implements Silences, GossipedState {
     return total > bytesMax ? { total, bytesMax } : null
   }
 
-  /** Omits expired occurrences. Schedules add them without a check, so they could leave no room for an emergency. */
+  /**
+   * Counts the silences of these tenants for `silencesMax`. Expired occurrences do not count: schedules create them
+   * without checking the limit, so they could otherwise leave no room for an urgent silence.
+   */
   #countSilencesOf(tenants: string): number {
     const nowMs = this.#options.clock.nowMs()
     const counts = (silence: Silence): boolean =>
@@ -541,7 +544,7 @@ export class SilenceStore implements Silences, GossipedState {
     return silences.filter((silence) => this.#tenantsOf(silence) === tenants && counts(silence)).length
   }
 
-  /** The versions that count against limits. Without those being written, concurrent requests would all fit. */
+  /** The versions that count against limits. Those being written count too, or concurrent requests would all fit. */
   #heldVersions(): Version[] {
     const unchanged = [...this.#versions.values()].filter(({ mesh }) => !this.#writing.has(mesh.silence.id))
     return [...unchanged, ...this.#writing.values()].filter((version) => this.#isListed(version))

@@ -108,7 +108,10 @@ export class StateFile {
     return (this.#file = file)
   }
 
-  /** Saves bytes without replacing an earlier copy, and only once if the caller is retried. Returns the path. */
+  /**
+   * Saves damaged bytes in a file `<path>.damaged[.N]`, and returns its path. It never overwrites an earlier copy, and
+   * reuses one with the same bytes, so that retries do not add more.
+   */
   #setAside(bytes: Uint8Array): string {
     for (let number = 1; ; number++) {
       const path = `${this.#path}.damaged${number === 1 ? '' : `.${number}`}`
@@ -219,7 +222,7 @@ export class StateFile {
       this.compact().catch(() => {})
   }
 
-  /** Prometheus' Alertmanager would not start with a part of a message at the end of the file. */
+  /** Truncates a partly written message, because Prometheus' Alertmanager would not start with one in the file. */
   #removeTornWrite(): void {
     try {
       this.#file!.truncate(this.#end)

@@ -1,4 +1,5 @@
-// The alert on the list of blind spots. `promhive init` writes it, and the list offers it to other installations.
+// The alerting rule that fires for each blind spot: a fault that keeps other alerts from firing or being delivered.
+// `promhive init` writes this rule, and the list of blind spots offers it to installations that lack it.
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { blindSpotMetricName } from '../rules/selectors/needs.ts'
 

@@ -1,6 +1,7 @@
-// Lists the rules that worked and no longer can: a metric or a label that they select is gone, or a join has lost all
-// its pairs. src/alerting/rules/selectors/ finds these causes, on the node that evaluates the rule. An entry ends only
-// with evidence of a repair, so it outlasts the samples that led to it.
+// Finds "dead" rules, which once had results and no longer can: a metric or label that they select is gone, or a join
+// has lost all its pairs. Each is listed as a blind spot (records.ts). src/alerting/rules/selectors/ finds these
+// causes, on the node that evaluates the rule. An entry ends only with evidence of a repair, so it outlasts the samples
+// that led to it.
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import {
@@ -24,10 +25,11 @@ import type { Selector, StoredSeries } from '../rules/selectors/stored-series.ts
 import { isReported, subjectId, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
 
-/** The rules of all nodes, those that this node evaluates, and what the checks of their selectors have found. */
+/** `all` has the rules of all nodes, and `own` those that this node evaluates. */
 export type CheckedRules = Readonly<{
   all: readonly RuleGroup[]
   own: readonly RuleGroup[]
+  /** The problems that the checks of the rules' selectors have found. */
   regressions: readonly RuleRegression[]
   /** How often a selector that works is checked. */
   periodMs: number
@@ -52,7 +54,7 @@ type OwnRule = Readonly<{
   output: Selector | null
 }>
 
-/** These metrics end with the last object of their kind, or with a section of the configuration. */
+/** Metrics that may vanish without a fault: with the last object of their kind, or a section of the configuration. */
 const endingByDesign = new RegExp(
   [
     '^kube_(job|horizontalpodautoscaler|persistentvolume|poddisruptionbudget|resourcequota|statefulset)',
@@ -81,7 +83,7 @@ export function deadRule(group: RuleGroup, rule: RuleOptions, lost: Readonly<Rec
 
 export class DeadRules {
   readonly #deps: DeadRuleDependencies
-  /** The groups for which the next two were made. */
+  /** The groups from which `#configuredIds` and `#own` were built. */
   #applied: readonly RuleGroup[] | null = null
   #configuredIds = new Set<string>()
   /** By id. */
@@ -108,7 +110,7 @@ export class DeadRules {
       for (const watch of own.joins) await this.#checkJoin(own, watch, round, periodMs).catch(onFailure)
   }
 
-  /** The joins of unchanged rules keep their state. */
+  /** Rebuilds the state for new rules. The joins of unchanged rules keep their state. */
   *#apply({ all, own }: CheckedRules): Steps<void> {
     const configuredIds = new Set<string>()
     const recorders = new Map<string, number>()
@@ -162,7 +164,7 @@ export class DeadRules {
     if (!watch.isDue(round.nowMs)) return
     const subject = deadRule(own.group, own.rule, { join: watch.join.text })
     const isKnown = isReported(records.get(subject))
-    // Evaluating a join is expensive, and a rule that records series has pairs
+    // Evaluating a join is expensive. If the rule currently records series, its join must have pairs, so skip it.
     if (!isKnown && own.output !== null && (await this.#hasSeries(own.group, [own.output])))
       return watch.skip(round.nowMs, periodMs)
     const verdict = await watch.check(queryOf(own.group), { ...round, periodMs, isKnown })

@@ -1,10 +1,10 @@
-// Finds scrape jobs that have had targets, and have none. Each node of a hive checks its own service discovery, and a
-// job is empty only if no node objects.
+// Finds scrape jobs that once had targets and now have none, and lists them as blind spots (records.ts). Each node of a
+// hive checks its own service discovery, and a job counts as empty only if no node finds targets for it.
 import { labelValue, quote, type Labels } from '../../core/model/labels.ts'
 import { subjectId, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
 
-/** A job has the label `job`. A file of `promhive add` counts as a job too, and also has `file`. */
+/** Each job is given as labels: `job`, and also `file` if it stands for a target file that `promhive add` wrote. */
 export type ScrapeJobs = Readonly<{
   withTargets: readonly Labels[]
   /** False once a user has removed the job, its file or its static targets. */

@@ -1,4 +1,4 @@
-// Lists the faults that other parts already track: targets that no node scrapes, and receivers that fail.
+// Lists as blind spots the faults that other parts already track: targets that no node scrapes, and failing receivers.
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { labelsFromObject, quote, withLabel, type Labels } from '../../core/model/labels.ts'
@@ -18,7 +18,10 @@ type UnscrapedTarget = Readonly<{
 /** `owner` is the tenant of a saved configuration. */
 type FailingIntegration = Readonly<{ owner: string | null; receiver: string; integration: string }>
 
-/** Makes the entries of a kind follow the faults that this node knows. A dismissal lasts as long as its fault. */
+/**
+ * Opens an entry for each of `faults`, and ends the other entries of this kind. A dismissed entry stays dismissed for
+ * as long as its fault lasts.
+ */
 export function listFaults(
   records: BlindSpotRecords,
   kind: BlindSpotKind,

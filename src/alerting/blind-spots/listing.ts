@@ -1,4 +1,5 @@
-// Shows the open blind spots as a list and as metrics, both within the same limit.
+// Presents the open blind spots (faults that keep alerts from firing or being delivered) as a list and as metrics. Both
+// show at most `blindSpotsPerKindMax` entries of each kind.
 import type { Report, ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { blindSpotKinds, blindSpotsPerKindMax, type BlindSpot } from '../../../protocols/http/blind-spots.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
@@ -6,7 +7,11 @@ import { compareText, labelsFromObject, labelsToObject, labelValue, type Labels 
 import type { RuleGroup } from '../rules/options.ts'
 import { blindSpotMetricName, vanishedMetricsName } from '../rules/selectors/needs.ts'
 
-/** The names of the alerting rules that report the list itself, or a fault that is also in the list. */
+/**
+ * Names of the user's alerting rules that already cover blind spots; undefined where there is none. `list` alerts on
+ * the blind spots themselves, `up` on `up == 0`, and `vanished-metric` on vanished metrics. `byAbsentJob` has the rules
+ * of the form `absent(up{job="…"})`, by job.
+ */
 export type ExistingAlerts = Readonly<
   Record<'list' | NonNullable<Report['alsoShownBy']>, string | undefined> & { byAbsentJob: ReadonlyMap<string, string> }
 >
@@ -41,7 +46,10 @@ export function withinLimit(records: readonly ReportedRecord[]): ReportedRecord[
 
 const oldestFirst = (a: ReportedRecord, b: ReportedRecord): number => a.sinceMs - b.sinceMs || compareText(a.id, b.id)
 
-/** Takes entries from each alert in turn, the newest first, so that a dead site cannot hide the next fault. */
+/**
+ * Chooses the entries within the limit. Entries with the same subject and start make one alert. This takes one entry
+ * from each alert in turn, the newest first, so that the many entries of a dead site cannot hide the next fault.
+ */
 function fairShare(records: readonly ReportedRecord[]): ReportedRecord[] {
   const alerts = Map.groupBy(records, ({ sinceMs, report }) => `${sinceMs} ${report.subject}`)
   return [...alerts.values()]
@@ -89,7 +97,8 @@ function coveringAlert({ kind, labels, report }: ReportedRecord, alerts: Existin
 function metricLabels(record: ReportedRecord, alerts: ExistingAlerts): Labels {
   const { id, kind, sinceMs, report } = record
   const coveredBy = coveringAlert(record, alerts)
-  // Without `since`, a second site would not notify while the same jobs of a first one are silent
+  // `since` makes each outage a new alert. Otherwise a second site would not notify while the same jobs of a first site
+  // are still silent.
   const since = kind === 'silent-sender' && new Date(sinceMs).toISOString().replace(/\.\d+/, '')
   return labelsFromObject({
     id,

@@ -1,5 +1,8 @@
-// Records what is expected, which blind spots are open, and which were dismissed. A query such as
-// `x offset 1h unless x` was rejected, because it forgets a dead machine after an hour, and resolves its alert.
+// Keeps a record for each watched sender, job, rule or receiver: whether it is expected to work, has failed (an open
+// "blind spot"), or was dismissed by a user. The nodes of a hive share the records, and the highest version wins.
+//
+// A query such as `x offset 1h unless x` was rejected, because it forgets a dead machine after an hour, and resolves
+// its alert.
 import type {
   BlindSpotRecord,
   Report,
@@ -24,9 +27,9 @@ export type RecordsDependencies = Readonly<{
 }>
 
 const dayMs = 86_400_000
-/** A node that is down for longer may bring back an entry that has ended. */
+/** How long an ended record is kept if it was listed. A node that is down for longer may bring the entry back. */
 const reportedLifetimeMs = 90 * dayMs
-/** Every replaced pod leaves such a record. If one comes back, its subject is only checked again. */
+/** The same for one that was never listed. Every replaced pod leaves one, and its return only causes a new check. */
 const unreportedLifetimeMs = dayMs
 
 /** @param identity what tells the subject from others of its kind. */
@@ -66,7 +69,7 @@ export class BlindSpotRecords {
     return [...this.#records.values()].flatMap((records) => [...records.values()])
   }
 
-  /** The blind spots. */
+  /** The open blind spots, without exempt subjects. */
   listed(): ReportedRecord[] {
     return [...this.#open.values()].filter((record) => !this.#deps.isExempt(record))
   }

@@ -1,6 +1,6 @@
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 
-/** What all checks know about the moment at which they run. */
+/** One round of the periodic checks for blind spots: its time, and the settings that all checks share. */
 export type Round = Readonly<{
   nowMs: number
   /** --query.lookback-delta. What is missing for less than this is still visible to rules. */

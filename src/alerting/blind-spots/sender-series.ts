@@ -36,8 +36,8 @@ export function senderOf(series: Labels, tenantLabel: string): Subject | null {
 }
 
 /**
- * Decodes the label bytes of a received series if it has one of `senderMetrics`; null for all others. Those get no
- * strings, because a first request may have a million new series.
+ * Decodes the label bytes of a received series if it has one of `senderMetrics`; null for all others. No strings are
+ * created for the others, because a first request may have a million new series.
  */
 export function senderSeries(bytes: Uint8Array): Labels | null {
   const start = untagged(bytes, 0, bytes.length)

@@ -1,8 +1,9 @@
-// Finds senders of remote write and OTLP whose samples have stopped without a staleness marker.
+// Finds senders of remote write and OTLP whose samples have stopped without a staleness marker, and lists them as blind
+// spots (records.ts).
 //
-// The receivers only say which senders exist, when they open a series. The samples cannot tell that: a federated `up`,
-// or that of a target which was removed during a restart, also ends without a marker. Everything else is read from the
-// storage, by one node of a hive.
+// The receiving endpoints report which senders exist, when they open a series (`noteReceived`). Stored samples cannot
+// show that, because a federated `up`, or that of a target which was removed during a restart, also ends without a
+// marker. Everything else is read from the storage, by one node of a hive.
 import type { Report, SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { labelValue, metricNameLabel, quote, type Labels } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
@@ -21,7 +22,7 @@ import { replacedTargets, returnedPods, type Predecessor } from './successors.ts
 
 export type SenderDependencies = Readonly<{
   records: BlindSpotRecords
-  /** These two reject if some samples cannot be read. */
+  /** `latest` and `lastSamples` reject if some samples cannot be read. */
   latest: SeriesReads['latest']
   lastSamples: LastSampleReads
   /** For how long the server was down within a range. */
@@ -36,17 +37,20 @@ export type SenderDependencies = Readonly<{
 type Suspect = Readonly<{ record: SubjectRecord; lastMs: number; checks: number }>
 
 export const senderLimits = { recordsMax: 100_000, labelCharsMax: 2_000 } as const
-/** Samples of senders with a fast clock are in the future. */
+/** Reads reach this far into the future, because senders with a fast clock date their samples ahead. */
 const aheadMs = 3_600_000
-/** A sender whose last sample is older, not counting downtimes, was judged long ago. */
+/** How far back a last sample is searched, not counting downtimes. An older one was already judged long ago. */
 const searchedMs = 86_400_000
 const backlogShareOfDowntime = 1 / 4
 const backlogMsMax = searchedMs / 2
 const instancesPerRead = 200
-/** Reading all senders takes most of the time. The checks in between only look for silent ones that have returned. */
+/**
+ * All senders are read only once in this many lookbacks, because that takes most of the time. The checks in between
+ * only look for silent senders that have returned.
+ */
 const readAllLookbacks = 0.75
 const allSenders = senderMetrics.map((name) => [equals(metricNameLabel, name)])
-/** The last sample of a sender that works off a backlog changes between checks. */
+/** A last sample must stay the same for this many checks, because it advances while a sender sends a backlog. */
 const confirmingChecks = 2
 /** How long the old and the new pod may run side by side, in lookbacks. */
 const rolloutLookbacks = 2
@@ -55,7 +59,7 @@ export class SilentSenders {
   readonly #deps: SenderDependencies
   /** By id. */
   #suspects = new Map<string, Suspect>()
-  /** Targets that have recently ended on purpose. Their successors do not stand in for a silent target. */
+  /** Targets that have recently ended on purpose. They use up their successors, which then replace no silent target. */
   #retired: Predecessor[] = []
   /** When all senders were last read. */
   #readAllMs = -Infinity
@@ -175,8 +179,9 @@ export class SilentSenders {
   }
 
   /**
-   * The last samples of a site are spread over a scrape interval, so its targets become suspects in two checks. The
-   * later ones are reported with the earlier ones, which makes one notification.
+   * Opens blind spots for the suspects that no new target has replaced. The last samples of a site are spread over a
+   * scrape interval, so its targets may become suspects in two successive checks. The later ones are reported with the
+   * earlier ones, so that there is only one notification.
    */
   #report(alive: ReadonlySet<string>, round: Round): void {
     const { records, tenantLabel } = this.#deps

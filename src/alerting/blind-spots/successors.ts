@@ -35,8 +35,9 @@ const sameWorkload = ({ labels }: Target): string => labelsKey(withoutLabels(lab
 const sameButForJob = ({ labels }: Target): string => labelsKey(withoutLabels(labels, jobLabel))
 
 /**
- * Pods may differ in any label, such as a commit hash. A value that a pod shares with an older target, such as the name
- * of its cluster, is not of that kind, so pods are compared by those values.
+ * Returns a key function for pods that may differ in any label, such as a commit hash. A label value that also occurs
+ * on an older target, such as the cluster's name, is not specific to one rollout. So the key has only such values,
+ * besides job, namespace and tenant.
  */
 function sameSharedLabels(older: readonly Target[], tenantLabel: string): (pod: Target) => string {
   const pairsOf = ({ labels }: Target) => Array.from(labelPairs(withoutLabels(labels, podLabels)), labelsKey)
@@ -49,7 +50,8 @@ function sameSharedLabels(older: readonly Target[], tenantLabel: string): (pod: 
 }
 
 /**
- * Each successor replaces at most one target, and earlier ones in the list have priority.
+ * Returns those of the `ended` targets that a new, similar target has replaced. Each successor replaces at most one
+ * target, and earlier ones in `ended` have priority.
  * @param successors all targets that are alive.
  */
 export function replacedTargets(
@@ -85,9 +87,9 @@ export function replacedTargets(
 }
 
 /**
- * The listed pods whose workload has come back under other names, however late. While an older pod of the workload is
- * alive, a new one says nothing of the listed one. Machines are left out, because one that is added a week later does
- * not replace a dead one.
+ * Returns the pods, among those listed as silent, whose workload has come back under new pod names, however late. All
+ * live pods of the workload must be newer than the entry: if an older one is alive, a new pod need not be a
+ * replacement. Machines are left out, because one that is added a week later does not replace a dead one.
  */
 export function returnedPods<Listed extends Target & Readonly<{ sinceMs: number }>>(
   listed: readonly Listed[],

@@ -35,8 +35,8 @@ export class AlertQueue {
   }
 
   /**
-   * Drops alerts only of the tenants that have the most, and there of the names that have the most, so a flood
-   * displaces no others.
+   * Adds alerts to a full queue with tenants. The room is divided equally among tenants, and within a tenant among
+   * alert names. Only those above their share lose alerts, so that a flood displaces no others.
    */
   #addFairly(alerts: readonly OutgoingAlert[]): number {
     const all = this.take(Infinity).concat(alerts)

@@ -10,7 +10,9 @@ export type OutgoingAlert = Readonly<{
   /** When the alert was resolved or, for a firing alert, when it expires without further messages. */
   endsAtMs: number
   generatorUrl: string
-  /** Separate Alertmanagers have resolved it by timeout, and must not get it again until its rule has confirmed it. */
+  /**
+   * External Alertmanagers have resolved the alert by timeout. They must not get it again until its rule confirms it.
+   */
   hasExpired?: boolean
   /** For the embedded Alertmanager. */
   origin?: AlertOrigin | undefined

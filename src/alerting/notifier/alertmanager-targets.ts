@@ -1,18 +1,15 @@
+// Converts discovered target groups to URLs of Alertmanagers.
+// Source: prometheus notifier/alertmanager.go, alertmanagerset.go.
 import { appendAll } from '../../core/base/append-all.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { labelPairs, labelValue, labelsFrom } from '../../core/model/labels.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
 import type { AlertmanagerOptions, Relabel } from './options.ts'
 
-/**
- * Converts discovered target groups to URLs of Alertmanagers. Source: prometheus notifier/alertmanager.go,
- * alertmanagerset.go.
- */
-
 export type AlertmanagerTargets = Readonly<{
   /** URLs in the order of discovery, without duplicates. */
   active: readonly string[]
-  /** URLs that relabelling has dropped, as they were before. */
+  /** URLs of the targets that relabelling has dropped, built from their labels before relabelling. */
   dropped: readonly string[]
   /** Problems of groups that were skipped. */
   problems: readonly string[]

@@ -1,10 +1,7 @@
+// The `alerting:` section of a checked configuration. `R` is a relabel_config of src/ingest/relabel, which this folder
+// does not import; the notifier gets a function that compiles a list of them.
 import type { HttpClientOptions, SigV4Options } from '../../core/model/http-options.ts'
 import type { Labels } from '../../core/model/labels.ts'
-
-/**
- * The `alerting:` section of a checked configuration. `R` is a relabel_config of src/ingest/relabel, which this folder
- * does not import; the notifier gets a function that compiles a list of them.
- */
 
 /** Compiled relabelling. Returns null to drop the labels. */
 export type Relabel = (labels: Labels) => Labels | null

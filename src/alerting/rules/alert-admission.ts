@@ -1,10 +1,10 @@
-// Decides which new alerts of one evaluation fit into their rule's memory. Tenants may share a rule, so the first
-// alerts of each tenant have a reserve. The reserve comes on top of the rule's room, because the room shrinks while the
-// alerts of a storm stay.
+// Decides which new alerts of one evaluation fit into the memory that their rule may use, its "room". Tenants may share
+// a rule, so the first alerts of each tenant have a reserve. The reserve is in addition to the room, because the room
+// can shrink below what the alerts of a storm already occupy.
 import type { Labels } from '../../core/model/labels.ts'
 import type { AlertAccount } from './alert-memory.ts'
 
-/** Shares of the rule's room. */
+/** The reserve, as shares of the rule's room: for each tenant, and for all tenants together. */
 const reserve = { perTenant: 0.01, total: 0.1 }
 
 export class AlertAdmission {

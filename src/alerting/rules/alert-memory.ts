@@ -1,10 +1,10 @@
-// Divides the memory for alerts among the rules of one node. A tenant may take half of what the others leave, and a
-// rule half of what is left of that, so there is always room for the next rule. Equal shares would be tiny, because
-// most rules have no alerts.
+// Divides the memory for alerts among the rules of one node. A tenant may take half of what the other tenants leave
+// free. A rule may take half of what its tenant's other rules leave of that, so there is always room for the next rule.
+// Equal shares would be tiny, because most rules have no alerts.
 import { alertLimits } from '../../core/base/limits.ts'
 import { labelValue, type Labels } from '../../core/model/labels.ts'
 
-/** An annotation exists twice while it is expanded again or waits to be sent. */
+/** Each character counts twice, because an annotation has two copies while it is re-expanded or waits to be sent. */
 export const bytesPerCharacter = 2
 
 /** An estimate for an alert without annotations. Its labels are also in its key, and in the keys of its two series. */
@@ -18,12 +18,13 @@ export interface AlertAccount {
   /** The memory for the alerts of all rules. */
   readonly totalBytes: number
   usedBytes(): number
-  /** How much the rule may have now, including what it has. */
+  /** The bytes that the rule may use now, including those that it already uses. */
   roomBytes(): number
+  /** Sets the rule's usage to `bytes`. */
   use(bytes: number): void
   /** The tenant of an alert with these labels; '' for none. */
   tenantOf(labels: Labels): string
-  /** Returns the memory for good, even if an evaluation is still running. */
+  /** Releases the rule's memory. Later calls of `use`, from an evaluation that is still running, are ignored. */
   close(): void
 }
 

@@ -22,7 +22,7 @@ import type { RulePairs } from './options.ts'
 import type { QueryFunction, QueryVector } from './querying.ts'
 
 export type TextEvaluation = Readonly<{
-  /** The evaluation's slot. */
+  /** The scheduled time of the evaluation. */
   timeMs: number
   externalLabels: MapValue
   externalUrl: string
@@ -49,7 +49,7 @@ export function compileTexts(alertName: string, pairs: RulePairs): Texts {
 }
 
 const shortenedMark = '... [shortened to fit the memory limit]'
-/** What a series in the result of a template's query takes. */
+/** The estimated memory of one series in the result of a template's query. */
 const rowBytes = 1_024
 
 export class AlertTexts {
@@ -60,7 +60,7 @@ export class AlertTexts {
   readonly #evaluation: TextEvaluation
   readonly #limits: ExpandLimits
   readonly #rowsMax: number
-  /** By query, because most templates send the same ones for every alert. */
+  /** Cached results by query, because most templates run the same queries for every alert. */
   readonly #results = new Map<string, Promise<ListValue>>()
   #rows = 0
 
@@ -75,7 +75,7 @@ export class AlertTexts {
     this.#rowsMax = Math.floor(queryBytesMax / rowBytes)
   }
 
-  /** Returns names and values for one element of the vector. */
+  /** Expands `texts` for the element `index` of the vector. Returns `[name, value, name, value, …]`. */
   async expand(texts: Texts, index: number, charactersMax = Infinity): Promise<string[]> {
     const { timeMs: nowMs, externalLabels, externalUrl, pathPrefix, monotonicMs, pause, expanded } = this.#evaluation
     const { labels, values, histograms } = this.#vector
@@ -98,7 +98,7 @@ export class AlertTexts {
         const options = { env: { nowMs, externalUrl, pathPrefix }, data, monotonicMs, limits }
         result =
           expandNow(text.template, options) ?? (await expand(text.template, { ...options, answer: this.#answers() }))
-        // The end of a group is no fault of the template, and its error text would be stored and sent as the alert's
+        // If the group was stopped, throw. Otherwise the cancellation's message would be stored and sent as the text.
         if (result.kind === 'failed' && this.#evaluation.signal.aborted)
           throw new PromhiveError('QUERY_CANCELED', result.message)
         if (result.kind === 'failed')
@@ -124,7 +124,7 @@ export class AlertTexts {
     return [start, shortenedMark].join('')
   }
 
-  /** Answers the queries of one expansion, which keeps all their results until it ends. */
+  /** Returns the `query` function for one expansion. An expansion keeps all its results, so their rows are summed. */
   #answers(): (expr: string) => Promise<ListValue> {
     let rows = 0
     return async (expr) => {

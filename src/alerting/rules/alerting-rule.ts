@@ -92,7 +92,7 @@ export class AlertingRule {
   readonly memory: AlertAccount
   /** Names a label that changes with the value; '' if there is none. */
   readonly labelWarning: string
-  /** Of the last evaluation. */
+  /** What the last evaluation has left out for lack of memory. */
   omissions = noOmissions
   /** The slot that the alerts are from. */
   slotMs = -Infinity
@@ -393,8 +393,8 @@ export class AlertingRule {
   }
 
   /**
-   * The length that fits for each annotation. A power of two, so that texts do not change with every alert of another
-   * rule.
+   * The maximum length of each annotation. It is rounded down to a power of two, so that the texts do not change
+   * whenever another rule gains or loses an alert.
    */
   #charactersMax(alerts: number, leastBytes: number): number {
     const spare =

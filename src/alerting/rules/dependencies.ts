@@ -13,8 +13,8 @@ export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; e
 const alertMetrics = new Map(['ALERTS', 'ALERTS_FOR_STATE'].map((name, i) => [name, i]))
 
 /**
- * Returns a function to call for each rule in order. It gives the index of the last earlier rule whose series that may
- * read, or −1.
+ * Returns a function to call for each rule of the group in order. For a rule, it returns the index of the last earlier
+ * rule whose series it may read, or −1.
  */
 export function dependencyFinder(): (rule: DependentRule, index: number) => number {
   /** By name, the index of the last rule so far. */

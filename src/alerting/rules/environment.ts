@@ -24,8 +24,8 @@ import type { Uptime } from './uptime.ts'
 import type { WarmUp } from './warm-up.ts'
 
 /**
- * Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` names it
- * (AlertOrigin).
+ * Receives the alerts of one rule that must be sent now. `expr` is the rule's expression, and `rule` is its name in
+ * `AlertOrigin`.
  */
 export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: string) => void
 
@@ -61,7 +61,8 @@ export interface RuleStore {
   /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */
   whenDurable(task: () => void): void
   /**
-   * The last downtime; null if there was none. If a rule has samples in it, the rule has run without being recorded.
+   * The last downtime; null if there was none. If a rule has samples in this period, a program has evaluated it without
+   * writing records.
    */
   unrecorded(): Period | null
   /** Notes that a program without records has evaluated rules until this time. */
@@ -112,7 +113,7 @@ export type RuleEnvironment = Readonly<{
   isMoving?: (group: RuleGroup) => boolean
   /** The end of the pause of a group; 0 if it is not paused. Default: no group is. */
   pausedUntilMs?: (group: RuleGroup) => number
-  /** Limits how many rules run at the same time as others. */
+  /** A semaphore for --rules.max-concurrent-evals. */
   places: EvaluationPlaces
   /** Default: no limit. */
   alertMemory?: AlertMemory

@@ -21,8 +21,9 @@ export function readExpression(text: string, features: PromqlFeatures): Expressi
 }
 
 /**
- * Whether an alerting rule with this expression shows that alerting works. It reads no series, like `vector(1)`, or
- * only stops while a receiver is failing, like the one of `promhive init`.
+ * Whether an alerting rule with this expression is a heartbeat, which always fires to show that alerting works. Such an
+ * expression reads no series, like `vector(1)`, or stops only while a receiver is failing, like the one that `promhive
+ * init` writes.
  */
 export function isHeartbeat(expr: Expr): boolean {
   if (expr.kind !== 'binary' || expr.op !== 'unless') return selectorsOf(expr).length === 0

@@ -1,15 +1,15 @@
 // Runs the queries of one evaluation of a group. Rules take their results in order, but a query may run early, as soon
 // as all rules that it depends on have written their samples. Its result is then the same.
 //
-// Early queries run as a batch, because most of them cost less than their messages to other threads and nodes. A batch
-// succeeds only if nothing is wrong with any query. Otherwise each runs alone, and so gets its own error or warning,
-// and stays alone while that lasts.
+// Early queries run as a batch, because for most of them the messages to other threads and nodes cost more than the
+// query. A batch succeeds only if no query has an error or a warning. Otherwise each query runs alone, to get its own
+// error or warning, and is left out of batches for as long as it has one.
 import type { BatchedVector, QueryVector } from './querying.ts'
 import type { Rule } from './rule-state.ts'
 
 /**
- * Limits how many rules of all groups run at the same time as another rule of their group:
- * --rules.max-concurrent-evals.
+ * A semaphore for --rules.max-concurrent-evals. It limits, across all groups, how many rules run concurrently with
+ * another rule of their group. Each such rule takes one "place".
  */
 export class EvaluationPlaces {
   #free: number
@@ -30,7 +30,7 @@ type GroupQueriesDependencies = Readonly<{
   alone: (rule: Rule) => Promise<QueryVector>
   /** Resolves with no vectors if the batch has failed. */
   together: (rules: readonly Rule[]) => Promise<readonly BatchedVector[]>
-  /** Limits the costs of the batched rules whose results wait, and with them their memory. */
+  /** Limits the total cost of the batched results that have not been taken yet, and thereby their memory. */
   costMax: number
   /** Resolves when queries see the results of all rules so far. */
   settleWrites: () => Promise<void>
@@ -42,7 +42,7 @@ export class GroupQueries {
   readonly #rules: readonly Rule[]
   readonly #deps: GroupQueriesDependencies
   readonly #batched = new Map<Rule, BatchedVector>()
-  /** Each keeps its place until its result is taken. */
+  /** Queries that were started early on their own. Each holds a place of the semaphore until its result is taken. */
   readonly #concurrent = new Map<Rule, Promise<QueryVector>>()
 
   constructor(rules: readonly Rule[], deps: GroupQueriesDependencies) {
@@ -56,6 +56,7 @@ export class GroupQueries {
       await this.#deps.settleWrites()
       const batch = this.#batchOf(rule)
       if (batch.length > 1) {
+        // `take` sets this again from each result. If the batch fails, its rules therefore run alone next.
         for (const one of batch) one.canBatch = false
         for (const [i, vector] of (await this.#deps.together(batch)).entries()) this.#batched.set(batch[i]!, vector)
       }

@@ -1,9 +1,9 @@
-// Collects the writes of a group's rules until its next query. They then start together and in order, and so share
-// records and a sync.
+// Queues the writes of a group's rules until the group's next query. They then start together and in order, so that
+// they share log records and one disk sync.
 //
-// If a lone node's disk is so slow that waiting for syncs would skip evaluations, the group goes on without them, and
-// its queries take the unsynced samples along (src/storage/query/unsynced-queryable.ts). A hive needs none of this,
-// because it spools records and repeats missed slots.
+// If a single server's disk is so slow that waiting for syncs would skip evaluations, the group continues without
+// waiting, and passes the unsynced samples to its queries (src/storage/query/unsynced-queryable.ts). A hive does not
+// need this, because it spools records and evaluates missed slots later.
 import type { Rule } from './rule-state.ts'
 
 export type After = (delayMs: number, task: () => void) => Readonly<{ cancel(): void }>
@@ -29,8 +29,8 @@ export class GroupWrites {
   }
 
   async add(write: Write): Promise<void> {
-    // If two rules write one series, the first must win. A record does not keep the order between its floats and its
-    // histograms.
+    // If two rules write one series, the first must win. A log record does not keep the order between its floats and
+    // its histograms, so such writes must go into separate records.
     const mayOvertake = (other: Write): boolean =>
       (other.hasHistograms || write.hasHistograms) && other.rule.options.name === write.rule.options.name
     if (this.#queued.some(mayOvertake)) await this.settle()
@@ -45,7 +45,8 @@ export class GroupWrites {
     }
     if (this.#running.size === 0) return
     const all = Promise.all(this.#running.keys())
-    // Samples that were refused last time are probably refused again, so no query may take them along
+    // Wait without a timeout if a rule has too many unsynced results, or if its last samples were refused. These would
+    // probably be refused again, so queries must not see them.
     const mustWait = this.#running
       .values()
       .some(({ written }) => written.wasRefused || written.unsynced.size > unsyncedMax)

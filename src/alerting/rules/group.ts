@@ -38,7 +38,8 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
 }
 
 /**
- * How late samples of an older slot may be written after those of newer slots, when one node takes over from another.
+ * The out-of-order window for late evaluations. When a node takes over a group, it may write the samples of a missed
+ * slot after those of newer slots.
  */
 const lateMsMax = 600_000
 

@@ -1,5 +1,5 @@
-// Finds the slot up to which a group's recording rules have written their samples, so that a new owner evaluates only
-// the later ones.
+// Finds the last evaluation for which a group's recording rules have written their samples, so that a node that takes
+// over the group repeats only the later ones.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isStaleAt } from '../../core/model/staleness.ts'
 import { writtenMatchers } from './left-series.ts'

@@ -1,5 +1,6 @@
-// Ends the series that a rule's record lists and its result lacks. They vanished while the rule was moving or its
-// server was down, and queries would otherwise show them for five more minutes.
+// Writes staleness markers for series left from an earlier run of a rule: its stored record lists them, but its result
+// no longer has them. They vanished while the rule was moving between nodes or its server was down, and queries would
+// otherwise show them for five more minutes.
 import type { Appender } from '../../core/model/appender.ts'
 import { metricNameLabel } from '../../core/model/labels.ts'
 import { equals, type Matcher } from '../../core/model/matcher.ts'
@@ -37,10 +38,10 @@ export function writtenMatchers({ options, labels }: Pick<Rule, 'options' | 'lab
 }
 
 /**
- * Each marker gets the slot after the last sample, as without an interruption. Rejects as the selection and the
- * appender do.
- * @param left hashes of series.
- * @returns those that must be tried again, because they could not be read, or have samples of later slots.
+ * Dates each marker one interval after the last sample of its series, as if the rule had run without interruption.
+ * Rejects if the selection or the appender does.
+ * @param left the hashes of the series to end.
+ * @returns the hashes that must be tried again, because their series could not be read, or have later samples.
  */
 export async function endLeftSeries(
   rule: Rule,

@@ -59,8 +59,9 @@ export async function olderRecord(
     const seenAtMs = lastMs + queryOffsetMs
     const isFiring = seenAtMs - activeAtMs >= forMs
     if (alerts.has(key) || (!isFiring && timeMs - seenAtMs > flags.outageToleranceMs)) continue
-    // Other rules and other servers write series with the same name, so only those count that this rule's expression
-    // has returned. A scrape that completed after the last slot may already show the end of the alert
+    // Other rules and other servers may write series with the same name, so an alert counts only if this rule's
+    // expression returned it at that time. The previous slot is tried too, because a scrape that completed after the
+    // last slot may already show the end of the alert.
     const firstMs = seenAtMs - Math.floor((seenAtMs - activeAtMs) / intervalMs) * intervalMs
     for (const slotMs of [seenAtMs, seenAtMs - intervalMs, ...(keepFiringForMs > 0 ? [firstMs] : [])]) {
       const found = (await alertsAt(slotMs)).get(key)

@@ -1,11 +1,8 @@
+// Rule groups as the configuration provides them: validated and frozen, without files or clocks. Expressions and
+// templates are texts, which were checked when the file was read.
 import type { Metadata } from '../../core/model/metadata.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-
-/**
- * Rule groups as the configuration provides them: validated and frozen, without files or clocks.
- * Expressions and templates are texts, which were checked when the file was read.
- */
 
 /**
  * Labels or annotations of a rule as written: `[name, value, name, value, …]` sorted by name, names unique. Unlike
@@ -53,7 +50,7 @@ export type RuleGroup = Readonly<{
   intervalMs: number | null
   /** Null: `global.rule_query_offset`. */
   queryOffsetMs: number | null
-  /** Alerts or series one rule may give; 0 = no limit. */
+  /** The maximum number of alerts or series per rule; 0 = no limit. */
   limit: number
   /** Labels of every rule; a rule's own label of the same name wins. */
   labels: RulePairs
@@ -63,7 +60,7 @@ export type RuleGroup = Readonly<{
    * unrestricted.
    */
   owner?: Labels
-  /** Series limits apply to the results of its rules, which a tenant could otherwise use to exceed them. */
+  /** Whether series limits apply to the results of its rules. A tenant could otherwise use rules to exceed them. */
   isLimited?: boolean
   /** Only for a group of a PrometheusRule: its namespace in Kubernetes, and when the resource was created. */
   namespace?: string

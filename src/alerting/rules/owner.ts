@@ -1,5 +1,5 @@
-// Restricts what a rule group with an owner reads, also in templates. src/storage/query/scoped-queryable.ts applies the
-// scope.
+// Restricts the queries of a tenant's rule group, including those in templates, to series with the tenant's labels
+// (`owner`). src/storage/query/scoped-queryable.ts applies the scope.
 import { labelPairs, type Labels } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from './querying.ts'

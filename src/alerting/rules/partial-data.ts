@@ -4,9 +4,11 @@
 import type { Aggregate, Binary, Expr } from '../../promql/ast.ts'
 
 /**
- * How reliable the elements in the result of an expression are:
- *   exact   with all samples they would be the same             atLeast, atMost   they would be there, with this value or a larger or smaller one
- *   unsure  with all samples they might not be there, or be anything
+ * How an element of a partial result relates to the result with all samples:
+ * - `exact`: it would be there, with the same value.
+ * - `atLeast`: it would be there, with this value or a larger one.
+ * - `atMost`: it would be there, with this value or a smaller one.
+ * - `unsure`: it might be missing, or have any value.
  */
 type Known = 'exact' | 'atLeast' | 'atMost' | 'unsure'
 
@@ -67,6 +69,7 @@ function ofBinary({ op, left, right, returnBool, matching }: Binary): Known {
   if (matching !== null && (matching.fillLeft !== null || matching.fillRight !== null)) return 'unsure'
   if (op === 'and') return one
   if (one === 'exact' && other === 'exact') return 'exact'
+  // A comparison stays true with all samples only if they can move its sides only further apart
   const isMore = one !== 'atMost' && other !== 'atLeast'
   const isLess = one !== 'atLeast' && other !== 'atMost'
   const holds = op === '>' || op === '>=' ? isMore : (op === '<' || op === '<=') && isLess

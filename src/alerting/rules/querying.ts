@@ -1,10 +1,9 @@
+// The functions through which rules read the storage. The server or tool that runs the rules provides them.
 import type { Span } from '../../core/base/span.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import type { TimedSamples } from './samples.ts'
-
-/** How rules reach the storage: by injected functions. */
 
 /** An instant vector in columns. Sample i has `histograms[i]` where that is not null, else `values[i]`. */
 export type QueryVector = Readonly<{
@@ -71,8 +70,8 @@ export type LastSamples = Readonly<{
 }>
 
 /**
- * The newest float sample (staleness markers included) of every series that matches, within the closed range.
- * Used once per alerting rule after a start, to restore `for` state from ALERTS_FOR_STATE.
+ * The newest float sample (staleness markers included) of every series that matches, within the closed range. Rules use
+ * it to read back what they have written, such as ALERTS_FOR_STATE after a start.
  */
 export type SelectLastFunction = (
   matchers: readonly Matcher[],

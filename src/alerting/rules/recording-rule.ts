@@ -10,7 +10,7 @@ import type { RuleSamples } from './samples.ts'
 import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
 
 /**
- * A query's result as the samples of a recording rule: the rule's name and labels set, everything else kept.
+ * Converts a query's result to the samples of a recording rule: sets the rule's name and labels, and keeps the rest.
  * Labels for type and unit describe the recorded series, not the series that it is calculated from.
  * Throws PromhiveError PROMQL_EXECUTION where two samples end up with the same labels,
  * or where there are more than `limit` (0 = any number).

@@ -13,9 +13,9 @@ type RetryPolicy = Readonly<{
 }>
 
 /**
- * For a server that receives remote write. A sender divides a scrape among requests, so a series with a changed label
- * may arrive seconds before the staleness marker of its predecessor. `rule_query_offset` avoids this too, but delays
- * all alerts all the time.
+ * Retries after an error about duplicate series, on a server that receives remote write. A sender divides a scrape
+ * among requests, so a series with a changed label may arrive seconds before the staleness marker of its predecessor.
+ * `rule_query_offset` avoids this too, but delays all alerts all the time.
  */
 export const onDuplicates: RetryPolicy = {
   isTransient: (thrown) => queryFailureOf(thrown) === 'duplicateSeries',
@@ -24,14 +24,14 @@ export const onDuplicates: RetryPolicy = {
   pauseMs: (attempt) => [250, 750, 1_000, 2_000, 2_500][attempt],
 }
 
-/** For a failover in a hive. It waits longer than nodes take to notice that another one is down. */
+/** Retries during a failover in a hive, for longer than nodes take to notice that another one is down. */
 export const onUnavailable: RetryPolicy = {
   isTransient: (thrown) => thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE',
   retriesPartial: false,
   pauseMs: (_, waitedMs) => (waitedMs > 20_000 ? undefined : 500),
 }
 
-/** The same for recording rules, which cannot use a partial result. */
+/** Like `onUnavailable`, but also retries after a partial result, which recording rules cannot use. */
 export const onIncomplete: RetryPolicy = { ...onUnavailable, retriesPartial: true }
 
 const failingMax = 10_000
@@ -39,7 +39,7 @@ const failingMax = 10_000
 export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Clock): QueryFunction {
   /** Expressions for which waiting has not helped. Until they succeed, they fail at once. */
   const failing = new Set<string>()
-  /** Evaluation times that have had the whole wait. The other rules of the group do not wait again. */
+  /** Evaluation times for which a rule has already waited in vain. The group's other rules then do not wait again. */
   const awaitedTimes = new Set<number>()
   return async (...request) => {
     const [expr, timeMs, signal, , scope] = request

@@ -57,7 +57,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       ...(body !== undefined && { body: utf8Bytes(body) }),
       timeoutMs: timeoutMs > 0 ? timeoutMs : attemptMsMax,
       bodyBytesMax: responseBytesMax,
-      // Lets the client repeat the request itself. A retry by the pipeline would first wait for half a second.
+      // Resend at once if a kept-alive connection turns out to be closed. The pipeline would wait half a second.
       repeatable: true,
       signal,
     })

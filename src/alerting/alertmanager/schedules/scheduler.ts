@@ -1,12 +1,13 @@
-// Runs the schedules of an Alertmanager. It has no state of its own: a schedule is a record among the silences
-// (protocols/alertmanager/schedule.ts), and each of its windows is an ordinary silence, an occurrence.
+// Runs the schedules (recurring silences) of an Alertmanager. It stores nothing of its own: a schedule is a record
+// among the silences (protocols/alertmanager/schedule.ts), and each of its windows is an ordinary silence, called an
+// occurrence.
 //
 //   a window starts or ends ─────────┐     creates the current and the next occurrence, unless their ids are known
 //   a record or occurrence changes ──┴──▶  cuts back occurrences that an edit has moved out of their windows
 //                                          expires all occurrences of an ended schedule
 //
-// The next occurrence exists in advance, so peers that know nothing of schedules mute on time. Later ones do not,
-// because such a peer would go on muting if it missed the end of the schedule.
+// The next occurrence is created in advance, so that peers without support for schedules mute on time. Later ones are
+// not, because such a peer would go on muting if it missed the end of the schedule.
 //
 // A schedule never changes, except that it ends. The ended record is kept for a year, so that a peer or a backup with
 // the running one does not bring the schedule back.
@@ -53,18 +54,18 @@ export type SchedulerOptions = Pick<
 > &
   Readonly<{
     /**
-     * Timers do not follow the wall clock when it is set or the machine sleeps, so it is also read at this interval.
-     * Default: a minute.
+     * The longest time between two checks of the wall clock; default: a minute. Timers alone would miss that the clock
+     * was set, or that the machine has slept.
      */
     checkEveryMs?: number
     notices?: Notices | undefined
   }>
 
-/** An update takes some milliseconds, and many schedules have the same times. */
+/** Schedules are updated this many at a time, because each takes some milliseconds and many are due together. */
 const schedulesPerSlice = 20
-/** Go's nanoseconds since the epoch overflow in 2262. */
+/** Stands for "never expires". It is before 2262, when Go's nanoseconds since the epoch overflow. */
 const forEverMs = Date.UTC(2250, 0, 1)
-/** A day ends at most this long after it has begun in UTC. */
+/** In every time zone, a date ends within this time after it has begun in UTC. */
 const dayEndsAfterMs = 2 * 86_400_000
 
 const notSaved = 'the change is in effect, but not saved: the disk cannot be written, and a restart may undo it'
@@ -112,7 +113,10 @@ export class Scheduler implements Schedules {
     return this.update()
   }
 
-  /** Compares breaks with these routes from now on. The scheduler starts first, because it must mute from the start. */
+  /**
+   * Sets the routes whose `group_interval` the breaks of schedules are checked against. They are no constructor
+   * argument, because the scheduler starts before the routes exist, so that it mutes from the start.
+   */
   useRoutes(routes: () => readonly Route[]): Promise<void> {
     this.#routes = routes
     return this.update()
@@ -237,7 +241,7 @@ export class Scheduler implements Schedules {
     const { clock } = this.#options
     const occurrenceIds = this.#occurrenceIds()
 
-    // Together, so that their changes share one write to the disk
+    // Updates concurrently, so that the changes share one write to the disk
     const updateAll = (some: readonly string[]): Promise<unknown> =>
       Promise.all(some.map((id) => this.#tryUpdate(id, occurrenceIds.get(id) ?? [])))
 
@@ -308,8 +312,9 @@ export class Scheduler implements Schedules {
   }
 
   /**
-   * The occurrences to create, up to the first pending window. It looks only a few windows ahead, or a client that
-   * expires every silence would get new ones for ever, beyond all limits. Also keeps the skips of these windows.
+   * Returns the occurrences to create, up to the first pending window. It looks only a few windows ahead: otherwise a
+   * client that expires every silence would get new ones for ever, beyond all limits. As a side effect, it extends the
+   * retention of skipped occurrences to the end of their windows.
    */
   #missingOccurrences(schedule: Schedule, timetable: Timetable, nowMs: number): MeshSilence[] {
     const { calendar } = timetable
@@ -329,7 +334,10 @@ export class Scheduler implements Schedules {
     return missing
   }
 
-  /** Frequent windows are kept for less than the retention, or they would fill the list and the memory. */
+  /**
+   * When an occurrence is deleted. With frequent windows that is before the usual retention ends, or the expired
+   * occurrences would fill the list and the memory.
+   */
   #keptUntilMs(calendar: Calendar, { startMs, endMs }: Window): number {
     const [following] = calendar.windows(endMs)
     const periodMs = following === undefined ? Infinity : following.startMs - startMs

@@ -1,4 +1,4 @@
-// What the API can do with schedules. scheduler.ts implements it.
+// The interface through which the API manages schedules (recurring silences). scheduler.ts implements it.
 import type { Schedule, Timing } from '../../../../protocols/alertmanager/schedule.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Window } from './calendar.ts'

@@ -1,9 +1,9 @@
-// The windows of one schedule at one moment, each with the occurrences that exist for it.
+// The windows of one schedule at one moment, each with its occurrences: the silences that were created for it.
 //
 // A window usually has one occurrence. It has two if peers have different time zone data, or if that data has changed
 // since the occurrence was created. Both then mute, because no peer can tell whose data is right, and because a peer
-// would take an expired occurrence for a user's skip. Release 0.9 does expire those of other peers, but creates its
-// own. So a window counts as skipped only if all its occurrences have expired.
+// would mistake an expired occurrence for a user's skip. Release 0.9 does expire the occurrences of other peers, and
+// creates its own. So a window counts as skipped only if all its occurrences have expired.
 import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import { occurrenceId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import { silenceState, type Silence } from '../shared-state.ts'
@@ -13,7 +13,7 @@ export type PlannedWindow = Window & Readonly<{ silenceId: string; state: 'activ
 
 const dayMs = 86_400_000
 
-/** The window for which the creator of an occurrence has made it. */
+/** The window that an occurrence was created for, as its id records it. Other time zone data may give another. */
 export function windowOfOccurrence(id: string, { durationMs }: Schedule): Window {
   const { startMs } = parseOccurrenceId(id)!
   return { startMs, endMs: startMs + durationMs }
@@ -78,8 +78,9 @@ export class Timetable {
   }
 
   /**
-   * Two occurrences of a window together mute for longer than one. If that takes half of the break or more, the window
-   * ends with the earlier occurrence, or an outage might never page. Returns the later ones that must now expire.
+   * Returns the occurrences that must be expired early. Two occurrences of a window together mute for longer than one.
+   * If the extra time takes half of the break or more, an outage might never page, so the later occurrence is expired
+   * when the earlier one ends.
    */
   overdue(): Silence[] {
     return this.#knownWindows().flatMap((window) => {

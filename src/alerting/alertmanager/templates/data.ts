@@ -127,7 +127,7 @@ export function commonLabels(sets: readonly Labels[]): Labels {
   return common
 }
 
-/** Fields of a data file that replace the calculated ones; null if the file lacks them. */
+/** Values that a file of template data sets explicitly, instead of the calculated ones; null if it lacks them. */
 export type WrittenFields = Readonly<{
   status: string | null
   commonLabels: Labels | null
@@ -206,7 +206,7 @@ export function plainData(input: TemplateInput, listedMax = Infinity): Record<st
   }
 }
 
-/** The name goes into links to the alerts page, whose filter is a regular expression. */
+/** Escapes a receiver's name for a regular expression, because links to the alerts page use it as a filter. */
 export function escapedReceiver(name: string): string {
   return name.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')
 }

@@ -1,9 +1,8 @@
-// The default templates of receivers. Names and plain texts are Alertmanager's, because users call and replace
-// templates by name, and programs parse the texts of notifications: rules of PagerDuty and filters of mail, for
-// example. The mail for browsers is our own. `__label` and `__annotation` keep a text from becoming markup, as far as
-// ../receivers/markup.ts asks for the service.
+// The default templates of receivers. Their names and plain texts are Alertmanager's, because users call and replace
+// templates by name, and because programs such as PagerDuty's rules and mail filters parse the texts. The HTML mail is
+// our own. The functions `__label` and `__annotation` escape the service's markup (../receivers/markup.ts).
 
-/** Lists the lines of all alerts. */
+/** Building blocks that the templates of several receivers call. */
 const shared = `
 {{ define "__alertmanager" }}Alertmanager{{ end }}
 {{ define "__alertmanagerURL" }}{{ .ExternalURL }}/#/alerts?receiver={{ urlquery .Receiver }}{{ end }}
@@ -43,6 +42,7 @@ const spaced = (first: string, heading: string, list: string): string =>
 /** The same without the empty lines. */
 const dense = `${annotations}\n${states.map((state) => `{{ with .Alerts.${state} -}}\nAlerts ${state}:\n{{ template "__text_alert_list" . }}\n{{- end }}`).join('\n')}`
 
+/** Template bodies, each with the names under which it is defined. */
 const texts: Readonly<Record<string, readonly string[]>> = {
   [dense]: ['opsgenie.default.description', 'victorops.default.state_message'],
   [spaced(annotations, '', '__text_alert_list')]: [

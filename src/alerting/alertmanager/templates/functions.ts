@@ -37,7 +37,9 @@ export type NotificationEnv = Readonly<{
 }>
 
 type Call = (args: readonly unknown[], context: FunctionContext<NotificationEnv>) => unknown
+/** Declares a template function with fixed parameters. */
 const row = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({ params, call })
+/** Declares a variadic template function. */
 const many = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({
   params,
   variadic: true,
@@ -103,14 +105,14 @@ export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<str
 )
 
 const itemsOf = (list: unknown): readonly unknown[] => (list instanceof ListValue ? list.items : [])
-/** Any items, each printed as `{{ . }}` does. */
+/** Joins the items of a list of any type, each printed as `{{ . }}` prints it. */
 function join(by: string, list: unknown): string {
   if (list === null || list === undefined) return ''
   if (list instanceof ListValue) return list.items.map(printValue).join(by)
   throw new FunctionError(`join expects a slice or array, got ${typeName(list)}`)
 }
 
-/** Milliseconds since the epoch, which links to Grafana and others take. */
+/** Adds a duration to a time. Returns milliseconds since the epoch, which links to Grafana and others need. */
 function addDuration(text: string, { nanos }: TimeValue): bigint {
   const durationMs = readGoDuration(text)
   if (typeof durationMs !== 'number') throw new FunctionError(durationMs.problem)

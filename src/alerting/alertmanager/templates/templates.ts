@@ -41,7 +41,9 @@ export type OpenedTemplates = Readonly<
 /** The texts of a notification are short, and a runaway template must not delay other notifications. */
 const expandLimits = { ...defaultExpandLimits, outputMax: 4 << 20, timeoutMs: 5_000 }
 
-/** Most parsed templates that are cached: the texts of a configuration, and URLs from files, which may change. */
+/**
+ * The size of the cache of parsed templates. It needs a bound because URLs from files are templates, and can change.
+ */
 const parsedMax = 2_000
 
 type Parsed = ParsedTemplate<NotificationEnv>

@@ -1,10 +1,11 @@
-// Finds calls such as `tz "BST"`. A wrong name would otherwise show only in a notification: as a wrong time, or as a
-// failure. These are only warnings, also in the check commands, because upstream's accept such templates.
+// Warns about unknown time zones in template calls such as `tz "BST"`. A wrong name would otherwise show only in a
+// notification, as a wrong time or a failure. These are only warnings, also in the check commands, because upstream's
+// commands accept such templates.
 import { unknownZone, zoneNameWarning } from '../muting/zone-names.ts'
 
 /** Within a quoted string of YAML, the quotes are escaped. */
 const call = /\btz +\\?["`]([\w+\-/]+)\\?["`]/g
-/** Each name is looked up in the machine's files. */
+/** Only this many names are checked, because each is looked up in the machine's files. */
 const namesMax = 50
 
 /** One warning for each unknown name. @param file a template file, or a configuration, whose texts are templates. */

@@ -1,9 +1,10 @@
-// Follows one join of a rule, and decides whether it is broken: both sides have series, but no longer a pair.
+// Monitors one join (a binary operation on two vectors) of a rule, and decides whether it is broken: both sides have
+// series, but none of them match any more. Two matching series are a "pair".
 //
-// Pairs also end for good reasons, such as when the only service with an error budget is removed. So a join is broken
-// only if it had pairs throughout --blind-spots.expect-after, and
-//   - its sides no longer have the same label names, so that no pair is possible;
-//   - or every series of both sides had a partner, which points to a new format of a value.
+// Pairs also end for good reasons, such as when the only service with an error budget is removed. So a join counts as
+// broken only if it had pairs throughout --blind-spots.expect-after, and one of these holds:
+// - its sides no longer have the same label names, so that no pair is possible;
+// - every series of both sides had a partner, which suggests that the format of a label value has changed.
 import { labelPairs, labelsKey, type Labels } from '../../../core/model/labels.ts'
 import type { Join } from './joins.ts'
 
@@ -21,7 +22,7 @@ export type JoinCheck = Readonly<{
 }>
 
 type Keys = readonly [left: readonly Labels[], right: readonly Labels[]]
-/** How a join was paired before it lost its pairs. `never` includes pairs that came and went. */
+/** Whether no, some or all series had a partner before the pairs ended. `never` includes pairs that came and went. */
 type Past = 'never' | 'partly' | 'fully'
 
 /** How far back the last pair is searched. It covers a server that was down for a weekend. */
@@ -34,7 +35,7 @@ const unknown: JoinVerdict = { kind: 'unknown' }
 const namesOf = (keys: readonly Labels[]): Set<string> =>
   new Set(keys.map((labels) => Array.from(labelPairs(labels), ([name]) => name).join(', ')))
 
-/** The time between the checks of a join. They evaluate it, so they are rarer than those of selectors by default. */
+/** The time between the checks of a join. A check evaluates the join, so by default it is rarer than a selector's. */
 export function joinPeriodMs(selectorPeriodMs: number, expectAfterMs: number): number {
   return Math.min(Math.max(selectorPeriodMs, expectAfterMs / 2), periodMsMax)
 }
@@ -68,7 +69,7 @@ export class JoinWatch {
     this.#checked = { atMs: nowMs, waitMs: periodMs }
     if (await this.#isPaired(query, nowMs)) return { kind: 'paired' }
     if (isKnown) {
-      // Somebody is probably repairing it
+      // The join is listed as broken, so check again soon: somebody is probably repairing it
       this.#checked = { atMs: nowMs, waitMs: Math.min(lookbackMs, periodMs) }
       return unknown
     }
@@ -117,12 +118,12 @@ export class JoinWatch {
     for (let i = 1; i <= steadinessProbes; i++) {
       const keys = await this.#keys(query, Math.floor(lastMs - (expectAfterMs * i) / steadinessProbes))
       const [left, right] = keys.map((side) => new Set(side.map(labelsKey))) as [Set<string>, Set<string>]
-      // A downtime of the server is no break, but the pairs must be old enough
+      // Skip a probe without any series, when the server was probably down. The oldest probe must have pairs.
       if (left.size + right.size === 0 && i < steadinessProbes) continue
       if (left.isDisjointFrom(right)) return 'never'
       probes.push(left.symmetricDifference(right).size === 0)
     }
-    // The last probes may see a rollout, in which old and new series exist side by side
+    // The oldest probe decides. Later ones may see a rollout, in which old and new series exist side by side.
     return probes.at(-1)! ? 'fully' : 'partly'
   }
 

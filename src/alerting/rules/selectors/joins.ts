@@ -1,7 +1,8 @@
-// Finds the joins without whose pairs an expression has no result, and writes the queries that test them.
+// Finds the joins (binary operations on two vectors) that must match some series for an expression to have a result,
+// and builds the queries that test them. Two matching series are a "pair".
 //
-// A filter such as `a > 5` has series only now and then, so its pairs mean nothing. Filters around an operand are
-// removed, and a join with one further inside is not checked.
+// A filter such as `a > 5` has series only now and then, so a lack of pairs means nothing. Filters around an operand
+// are therefore removed, and a join with a filter further inside is not checked.
 import type { Binary, Expr } from '../../../promql/ast.ts'
 import { valueType } from '../../../promql/check.ts'
 import { printExpr, printOperator } from '../../../promql/print.ts'
@@ -9,11 +10,11 @@ import { childrenOf, nodesOf } from '../../../promql/walk.ts'
 import { exactName, usuallyEmpty } from './needs.ts'
 
 export type Join = Readonly<{
-  /** For users; it may be shortened. */
+  /** The join as shown to users, possibly shortened. */
   text: string
   /** Has a result if the join has a pair. */
   pairsQuery: string
-  /** These give the labels by which the series of a side are matched, once for each label set. */
+  /** For each side, a query for the distinct label sets by which its series are matched. */
   keysQueries: readonly [left: string, right: string]
 }>
 
@@ -26,7 +27,7 @@ export function neededJoins(expr: Expr): Join[] {
   if (expr.kind === 'call' && isAbsence(expr)) return []
   if (expr.kind !== 'binary' || expr.matching === null) return childrenOf(expr).flatMap(neededJoins)
 
-  // These have a result without a pair
+  // `or` and operations with `fill` have a result even without a pair
   if (expr.op === 'or' || expr.matching.fillLeft !== null || expr.matching.fillRight !== null) return []
   if (expr.op === 'unless') return neededJoins(expr.left)
 

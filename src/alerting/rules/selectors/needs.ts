@@ -7,7 +7,7 @@ import type { Binary, DurationExpr, Expr, VectorSelector } from '../../../promql
 import { childrenOf } from '../../../promql/walk.ts'
 import type { RuleOptions } from '../options.ts'
 
-/** Calculated durations are rare, and count as none. */
+/** The length of a constant duration. Computed durations are rare, and count as 0. */
 export const msOf = (duration: DurationExpr | null): number => (duration?.kind === 'constant' ? duration.ms : 0)
 
 /** `reachMs`: how far its offsets and ranges reach into the past. */
@@ -17,7 +17,7 @@ export type SeriesNeed = SelectorNeed | Readonly<{ kind: 'all' | 'any'; parts: r
 export const vanishedMetricsName = 'promhive_rule_metric_vanished'
 export const blindSpotMetricName = 'promhive_blind_spot'
 
-/** These have series only while something is wrong. */
+/** Metrics that have series only while something is wrong. */
 export const usuallyEmpty: ReadonlySet<string> = new Set([
   'ALERTS',
   'ALERTS_FOR_STATE',

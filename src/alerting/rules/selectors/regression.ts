@@ -1,5 +1,6 @@
-// Finds two more reasons why a selector that worked has no series, besides a vanished metric (vanishing.ts): its metric
-// has lost a label, or a sender without `up` has renamed the metric. Both are read from samples, like that one.
+// Finds regressions: reasons why a selector that once had series has none now. vanishing.ts finds vanished metrics.
+// This file finds two more causes, also from stored samples: the metric has lost a label, or a sender without `up` has
+// renamed it.
 import { suggestionOf } from '../../../../protocols/http/similar-names.ts'
 import { labelPairs, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
 import { equals, type Matcher } from '../../../core/model/matcher.ts'
@@ -61,7 +62,10 @@ export async function findRegression(
     : null
 }
 
-/** The value of the label does not matter: `code="500"` may never have had series, and still needs the label `code`. */
+/**
+ * Checks whether the selector's metric has lost `label`. The matched value does not matter: `code="500"` may never have
+ * had series, but still needs the label `code`.
+ */
 async function lostLabel(
   stored: StoredSeries,
   selector: Selector,
@@ -102,8 +106,9 @@ async function lostLabel(
 }
 
 /**
- * OTLP has no `up` that would show a healthy target without the metric, and its SDKs send a metric only after its first
- * use. So only a new name counts that adds words to the old one, as a unit does, and that began when the old one ended.
+ * Checks whether an OTLP sender has renamed the metric. OTLP has no `up` that would show a healthy target without the
+ * metric, and its SDKs send a metric only after its first use. So the only evidence accepted is a new name that adds
+ * words, such as a unit, to the old one, and that began when the old one ended.
  */
 async function renamedBySender(
   stored: StoredSeries,

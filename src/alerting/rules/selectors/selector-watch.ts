@@ -1,4 +1,4 @@
-// Follows one selector, which any number of rules may share, and decides when it is checked again.
+// Monitors whether one selector has series, and schedules its next check. Any number of rules may share the selector.
 import type { EmptySelector } from '../../../../protocols/bus/status.ts'
 import { diagnose, selectorText, stillHolds, type Diagnosis } from './diagnosis.ts'
 import { findRegression, vanishedMetric, type Regression } from './regression.ts'
@@ -10,11 +10,12 @@ const diagnosisAgeMsMax = 3 * 3_600_000
 /** The wait for the next check, as a multiple of the time for which a selector has been empty or unreadable. */
 const backoff = 3
 
-/** Times are monotonic. */
+/** The state of a selector without series. `sinceMs` and `expiresMs` (of the diagnosis) are on the monotonic clock. */
 type Emptiness = Readonly<{
   sinceMs: number
   diagnosis: Diagnosis
   expiresMs: number
+  /** A target that is up but no longer has the metric; null if there is none. */
   lacking: ExpectedSource | null
   /** A cause other than a vanished metric. */
   regression: Regression | null
@@ -36,9 +37,10 @@ export class SelectorWatch {
   }
 
   /**
-   * A selector that has just become empty or unreadable is checked again soon, and then ever more rarely, because its
-   * series often come with the next scrape. Rejects as the storage does, and then keeps what it knew. @returns whether
-   * it has made a diagnosis.
+   * Checks the selector, and sets `dueMs`. One that has just become empty or unreadable is checked again soon, because
+   * its series often come with the next scrape, and then ever more rarely. If the storage fails, this rejects and keeps
+   * the previous state.
+   * @returns whether it has made a new diagnosis.
    */
   async check(stored: StoredSeries, monotonicMs: number, periodMs: number): Promise<boolean> {
     const dueAfter = (sinceMs: number): number => monotonicMs + Math.min(backoff * (monotonicMs - sinceMs), periodMs)

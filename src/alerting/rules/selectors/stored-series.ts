@@ -35,9 +35,9 @@ export type StoredSeriesOptions = Readonly<{
   storageName?: string
 }>
 
-/** How exactly the first and the last sample are searched. */
+/** The precision with which the times of the first and the last sample are determined. */
 export const precisionMs = 1_000
-/** Samples of senders with a fast clock are in the future. */
+/** Reads reach this far into the future, because senders with a fast clock date their samples ahead. */
 const aheadMs = 3_600_000
 
 /** The series that the rules of one owner can read, at one moment. */
