@@ -76,8 +76,8 @@ export interface Stream {
    */
   read(): Promise<Uint8Array | null>
   /**
-   * Resolves when the bytes have been passed to the system. Wait for this before writing much more. The bytes must not
-   * be changed before.
+   * Resolves when the bytes have been passed to the system. Until then, they must not be changed, and the caller should
+   * not write much more.
    */
   write(bytes: Uint8Array): Promise<void>
   /** Ends writing. The other side may continue. */

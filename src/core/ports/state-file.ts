@@ -6,7 +6,7 @@ import { isInaccessible } from '../base/file-errors.ts'
 import type { Shape } from '../base/shape.ts'
 import { directoryOf, replaceFile, replaceFileAsync, type Disk } from './disk.ts'
 
-/** A new file needs only `shape`. The other fields describe released formats. */
+/** A new kind of file needs only `shape`. The other fields exist to describe formats that were already released. */
 export type StateFormat<T> = Readonly<{
   shape: Shape<T>
   /** The text that the checksum covers; by default, all other fields as JSON. */
@@ -35,7 +35,9 @@ function encodeState<T extends object>(format: StateFormat<T>, state: T): Uint8A
   return utf8Bytes(JSON.stringify({ ...state, [checkKey]: crc32c(utf8Bytes(checked(state))) }) + '\n')
 }
 
-/** Returns null if the file is missing, and the problem if it is damaged. Throws if it is inaccessible. */
+/**
+ * Returns null if the file is missing, and a string with the problem if it is damaged. Throws if it is inaccessible.
+ */
 export function readState<T extends object>(disk: Disk, path: string, format: StateFormat<T>): T | string | null {
   if (!disk.exists(path)) return null
   try {

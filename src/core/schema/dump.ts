@@ -51,7 +51,7 @@ class Writer {
     if (this.#column > 0) this.#write('\n')
     this.#write(' '.repeat(Math.max(0, indent)))
   }
-  /** @param indent that of the surrounding map or list; -2 at the root. */
+  /** @param indent the indentation of the surrounding map or list; -2 at the root. */
   *node(value: Dump, indent: number, where: 'root' | 'value' | 'item'): Steps {
     if (value instanceof FlowList) return this.#flow(value.items, indent, where)
     if (value instanceof DumpMap) return yield* this.#map(value, indent, where)

@@ -1,4 +1,4 @@
-// Plain words for the usual mistakes in a file. The messages themselves are those of Prometheus, which name Go's types.
+// Hints in plain words for the usual mistakes in a file. They follow Prometheus' error messages, which name Go's types.
 import { nearestName } from './problem.ts'
 
 /** The parts of a schema that lead to the sections within it. */

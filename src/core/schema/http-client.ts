@@ -224,7 +224,7 @@ export function canonicalHeader(name: string): string {
     : name
 }
 
-/** The keys, as a part of the section that contains them. */
+/** The keys of the HTTP client, to be spread into the fields of a section that has one. */
 export function httpClientFields(
   defaults: { followRedirects: boolean; enableHttp2: boolean } = { followRedirects: true, enableHttp2: true },
 ) {

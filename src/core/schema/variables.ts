@@ -5,9 +5,9 @@ import { expandedTag } from '../yaml/scalar.ts'
 import { printProblem } from './problem.ts'
 import type { Reader } from './schema.ts'
 
-/** What the checks report about the variables of a configuration. It contains no values. */
+/** What checks of a configuration report about its environment variables. It contains none of their values. */
 export type VariableUse = Readonly<{
-  /** About references that were not replaced. */
+  /** Warnings about references that were not replaced. */
   warnings: readonly string[]
   /** The variables whose values were inserted into secrets. */
   secretNames: readonly string[]
@@ -54,7 +54,7 @@ function referencedName(secret: string): string | null {
   return conventionalName.test(name) ? name : 'NAME'
 }
 
-/** @param warnings those that the caller has found. */
+/** @param warnings further warnings, which the caller has found. */
 export const variableUseOf = (reader: Reader, warnings: readonly string[]): VariableUse => ({
   warnings: [...otherSyntaxWarnings(reader), ...warnings],
   secretNames: Array.from(reader.secrets.keys()).flatMap((node) => node.variables ?? []),

@@ -7,8 +7,8 @@
 //   - c              - d…
 //   - d…
 //
-// The tokens of those items, which are many times larger than the text, then also die before the garbage collector has
-// to move them.
+// This also saves garbage collection: the tokens of those items, which are many times larger than the text, become
+// garbage before the collector has to move them.
 import { Composer, isAlias, isSeq, Lexer, Parser } from 'yaml'
 import type { CST, Document, Node, YAMLError, YAMLSeq } from 'yaml'
 import { appendAll } from '../base/append-all.ts'
@@ -18,7 +18,7 @@ export type FirstDocument = Readonly<{
   /** Its lists must be read with `itemsOf`. */
   contents: Node | null
   errors: readonly YAMLError[]
-  /** Of all documents in the text. */
+  /** The number of documents in the text. */
   count: number
   itemsOf: (list: YAMLSeq) => readonly unknown[]
 }>
@@ -34,7 +34,10 @@ const options = {
 } as const
 /** The parser may still move comments between the last items of a list. */
 const openItems = 2
-/** Deeper lists are refused later, and looking at all of them in each step would take quadratic time. */
+/**
+ * Only this many open levels are searched for lists. Deeper nesting is refused later anyway, and searching all levels
+ * in each step would take quadratic time.
+ */
 const levelsMax = 128
 
 /**
@@ -47,7 +50,7 @@ export function* firstDocument(text: string, lexemesPerStep = 1_000): Steps<Firs
   const composer = new Composer(options)
   const lists = new ComposedLists()
   const documents: Document.Parsed[] = []
-  // The items of a list would lack the prefixes that %TAG defines
+  // With a %TAG directive, lists are not divided: items composed on their own would lack the prefixes that it defines
   let mayDivide = true
   let isFirst = true
   const compose = (token: CST.Token): void => {
@@ -84,7 +87,7 @@ function isList(token: CST.Token): token is ListToken {
 
 /** The first items of lists, which have been composed already. */
 class ComposedLists {
-  /** By the name of their alias. It has a space, so no text can contain it. */
+  /** The composed items of each list, by the name of its alias. The name has a space, so no real alias can equal it. */
   readonly #items = new Map<string, unknown[]>()
 
   itemsOf({ items }: YAMLSeq): readonly unknown[] {

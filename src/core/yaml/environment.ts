@@ -10,7 +10,7 @@ export type Environment = (name: string) => string | undefined
 type ExpandOptions = Readonly<{
   file: string
   env: Environment
-  /** Protects inserted text in a setting that has variables of its own. */
+  /** Escapes inserted text for a setting in which `$` has a meaning of its own. */
   escape?: (text: string, path: string) => string
 }>
 
@@ -72,8 +72,8 @@ export function variableNamesIn(text: string): string[] {
 }
 
 /**
- * The values of those variables as one text, for comparisons. Nodes of different releases compare its checksum, so the
- * format must not change.
+ * The values of the variables that a file refers to, as one text for comparisons. Nodes of different releases compare
+ * its checksum, so the format must not change.
  */
 export function variableValuesIn(text: string, env: Environment): Secret {
   const values = variableNamesIn(text).map((name) => `${env(name) ?? ''}\0`)

@@ -1,6 +1,6 @@
-// The line of a file that a message shows. Messages reach logs and HTTP responses, and a file with a mistake cannot be
-// trusted to say which of its values are secrets. So only the line's structure is shown, and the values of a few keys
-// that never have a secret.
+// Masks the line of a file that an error message shows. Messages reach logs and HTTP responses, and in a file with a
+// mistake it is uncertain which values are secrets. So only the line's structure is shown, and the values of a few keys
+// that never hold a secret.
 
 export type Excerpt = Readonly<{ line: number; text: string }>
 

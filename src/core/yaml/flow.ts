@@ -16,7 +16,7 @@ export function printFlow(node: YamlNode): string {
   return tag === '!!str' || tag === '!!timestamp' ? printJson(node.text) : node.text
 }
 
-/** JSON that is also valid YAML, which refuses some control characters and takes others for line ends. */
+/** Prints JSON that is also valid YAML. YAML refuses some control characters, and reads others as line ends. */
 export function printJson(value: unknown): string {
   return JSON.stringify(value).replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, unicodeEscape)
 }

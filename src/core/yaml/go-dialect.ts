@@ -48,7 +48,7 @@ export function* strictYaml(original: string): Steps<StrictYaml> {
 class Rewriting {
   readonly #source: string
   readonly #parts: string[] = []
-  /** End of each replacement, in the new text and in the original. */
+  /** For each replacement: its end in the new text, and its start and end in the original. */
   readonly #newEnds: number[] = []
   readonly #oldStarts: number[] = []
   readonly #oldEnds: number[] = []
@@ -477,11 +477,10 @@ class Scanner {
     if (this.#at < text.length) this.#newLine()
     let indent = increment === 0 ? 0 : Math.max(this.#indent, 0) + increment
 
-    /**
-     * Lines without text. If no indentation was given, it is that of the first line with text. False if there are tabs
-     * in the indentation.
-     */
+    /** The line ends of the empty lines since the last line with text. */
     let emptyLines = ''
+    // Skips empty lines. If the header gave no indentation, takes it from the first line with text. Returns false if
+    // there are tabs in the indentation
     const skipEmpty = (): boolean => {
       let widest = 0
       for (;;) {

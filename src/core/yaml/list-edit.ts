@@ -10,8 +10,8 @@ export type KeyPath = readonly string[]
 /**
  * Copies the first item of the list `key` in `source` to a position of that list in `text`. The position after the last
  * item appends it. Null if that is not possible, for example because the replaced item has an anchor that others use.
- * @param changed the only values in which the item differs from the one that it replaces. The others keep their
- * spelling and comments.
+ * @param changed the paths of the only values in which the new item differs from the old one. The other values keep
+ * their spelling and comments. With null, the whole item is replaced.
  */
 export function* withListItem(
   text: string,
@@ -26,7 +26,8 @@ export function* withListItem(
   const position = Math.min(index, items.length - 1)
   const item = items[position]
   if (item === undefined) return editedDocument(text, key, index, source, changed)
-  // A document is parsed and printed at once, so it gets only the replaced item, or the last one
+  // Parsing and printing a document cannot be done in steps. So edit a small document with only one item: the replaced
+  // one, or the last one when appending
   const from = strict.originalAt(item.start)
   const lines = withoutEmptyEnd(text.slice(from, strict.originalAt(item.end)))
   const edited = editedDocument(`${key}:\n${lines}`, key, index - position, source, changed)

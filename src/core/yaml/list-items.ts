@@ -1,6 +1,6 @@
 // Finds the items of a list at the top level without parsing them, so that only the changed ones of a long list need to
-// be parsed. In a strict text, each scalar and each collection in brackets is on one line. So the indentation alone
-// shows where an item ends.
+// be parsed. In a strict text (go-dialect.ts), each scalar and each collection in brackets is on one line. So the
+// indentation alone shows where an item ends.
 import { hexOf, sha256 } from '../base/digests.ts'
 import type { Steps } from '../base/steps.ts'
 import type { StrictYaml } from './go-dialect.ts'
@@ -28,7 +28,7 @@ export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<r
     if (last !== undefined && column > last.column) last.end = end
     else if (column === (last?.column ?? column) && /^-[ \r\n]/.test(text.slice(at, at + 2)))
       items.push({ start, end, column })
-    // Anything but the next key is left to the parser
+    // The list ends at the next top-level key. Anything else is left to the parser
     else return /[a-z]/.test(text[start]!) ? items : []
   }
   return items
@@ -37,7 +37,7 @@ export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<r
 /** `key` names a list at the top level. Items with the same digest have the same value. */
 export type KnownItems = Readonly<{ key: string; has: (digest: string) => boolean }>
 
-/** `digests` are those of all items that `listItems` finds, in their order. */
+/** Removes the known items from the text. `digests` has an entry for every item of the list, in order. */
 export function* withoutKnownItems(
   strict: StrictYaml,
   known: KnownItems,

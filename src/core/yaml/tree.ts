@@ -167,7 +167,7 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     : { root, documents: document.count, problems, place, explanation, itemDigests: remaining.digests }
 }
 
-/** Without the text that the parser quotes, which may be a password that begins with a character such as `|`. */
+/** The parser's message without the text that it quotes, which may be a password that begins with `|` or the like. */
 function syntaxMessage({ message }: YAMLError): string {
   if (message.startsWith('Maximum call stack')) return 'exceeded max depth'
   return message.replace(/(extra characters|Not a YAML token|token in YAML \w+|Could not resolve tag): .*/s, '$1')

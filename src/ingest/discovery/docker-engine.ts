@@ -15,7 +15,7 @@ type Network = Readonly<{
   Ingress?: boolean
 }>
 
-/** `http_config` applies only to http and https. A socket or tcp:// has no options. */
+/** The HTTP options apply only to http:// and https://. A Unix socket or tcp:// gets the defaults. */
 export function engineHttp({ host, http }: Host): HttpClientOptions {
   return /^https?:/i.test(host) ? http : defaultHttpClientOptions
 }

@@ -9,7 +9,7 @@ type Token = 'run' | ((char: string) => boolean)
 /**
  * The matching paths, sorted by segment. Throws a SyntaxError for an invalid pattern.
  * Unlike in Go, only an absent directory has no matches: for other errors, this throws.
- * @param onUnknown is called instead, with the path at and below which the matches are unknown.
+ * @param onUnknown if given, gets such errors instead, with the path at and below which the matches are unknown.
  */
 export function glob(disk: Disk, pattern: string, onUnknown?: (path: string, thrown: unknown) => void): string[] {
   const attempt = (path: string, find: () => string[]): string[] => {
@@ -81,7 +81,7 @@ function codeOf(char: string): number {
   return char.codePointAt(0)!
 }
 
-/** Backtracks only to the last run, which takes O(tokens × characters). */
+/** Matches a name. Backtracks only to the last `*`, so it takes O(tokens × characters). */
 function matches(tokens: readonly Token[], chars: readonly string[]): boolean {
   let token = 0
   let char = 0

@@ -10,9 +10,10 @@ import type { Timer } from '../../core/ports/clock.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 import { type DiscoveryConfig, openMechanism } from './open.ts'
 
+/** One running discovery section. */
 type Provider = {
   readonly config: DiscoveryConfig
-  /** `textOf` the section. */
+  /** The section as text (`textOf`), to find equal sections quickly. */
   readonly text: string
   readonly mechanism: Mechanism
   /** The first set that contained the section. It is a label of the section's metrics. */
@@ -29,7 +30,7 @@ type Provider = {
   inheritanceTimer: Timer | null
   sets: Set<string>
   readonly number: number
-  /** By the part of the section that they concern. */
+  /** The current problems, by the part of the section that they concern; '' for the whole section. */
   readonly troubles: Map<string, Readonly<{ reason: string; sinceMs: number }>>
 }
 
@@ -39,9 +40,9 @@ export type DiscoveryTrouble = Readonly<{ set: string; mechanism: string; reason
 /** The wait before the first update. While updates continue, waits increase up to the manager's interval. */
 const firstWaitMs = 100
 const waitGrowth = 1.5
-/** The limit per section for status pages: a section may have as many parts as a registry has members. */
+/** The most problems per section that status pages get. A section may have a part for each service of a registry. */
 const troublesMax = 100
-/** A section that fails for longer may lack new targets. */
+/** A section that has been failing for longer than this may lack new targets. */
 const troubleMsMax = 60_000
 /** The wait before a section that could not be opened is tried again, because its files may have become readable. */
 const reopenMs = 10_000
@@ -84,8 +85,8 @@ export class DiscoveryManager {
 
   /**
    * Replaces the discovered sets, and immediately sends each set its known groups. A section that replaces a changed
-   * one of the same kind keeps the old groups until it has found its own, for at most one update interval. So changed
-   * secrets do not interrupt all series.
+   * one of the same kind keeps the old groups until it has found its own, for at most one update interval. So changing
+   * a secret does not interrupt all series.
    * @param all false sends groups only to sets that are new or have other sections than before.
    */
   apply(sets: ReadonlyMap<string, readonly DiscoveryConfig[]>, { all = true } = {}): void {
@@ -148,7 +149,7 @@ export class DiscoveryManager {
       }
       provider.mechanism.start((groups) => this.#receive(provider, groups))
     }
-    // only now, so that Kubernetes watches which a new provider shares stay open
+    // Close the old providers last, so that Kubernetes watches which a new provider shares stay open
     for (const provider of gone) this.#close(provider)
     this.#applying = false
     this.#waitMs = firstWaitMs
@@ -301,7 +302,10 @@ export class DiscoveryManager {
   }
 }
 
-/** Equal sections have equal texts, whatever the order of their keys. Those that differ only in a secret do too. */
+/**
+ * A key for grouping: equal sections have equal texts, whatever the order of their keys. Unequal ones may too, for
+ * example if only a secret differs, so `sameValue` must decide.
+ */
 function textOf(value: unknown): string {
   return typeof value === 'object' && value !== null ? Object.values(value).map(textOf).sort().join() : String(value)
 }

@@ -1,5 +1,4 @@
-// All that this program can discover targets with: a line for each mechanism.
-// Its file has its section of the configuration, its options and its work.
+// Lists all discovery mechanisms. The file of each has its configuration section, its options and its implementation.
 export { awsDiscovery } from './mechanisms/aws.ts'
 export { azureDiscovery } from './mechanisms/azure.ts'
 export { consulDiscovery } from './mechanisms/consul.ts'

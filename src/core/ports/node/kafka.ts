@@ -57,8 +57,8 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
       metadataMaxAge: Number.MAX_SAFE_INTEGER,
       ...(settings !== undefined && { tls: secure, tlsServerName: false }),
     })
-    // The library opens its own sockets. It has one set of TLS options for all brokers, which it reads right after this
-    // event
+    // The library opens its own sockets, with one TLS options object for all brokers. It reads that object right after
+    // this event, so the broker's name is set here
     if (settings !== undefined)
       client.connections.on('connecting', ({ broker }) =>
         Object.assign(secure, handshakeOptions(settings, [broker.host])),
@@ -126,14 +126,14 @@ function addressesOf(brokers: readonly string[]): Broker[] {
   return valid.map(({ host, port }) => ({ host: nameToResolve(fromLegacyIpv4(host)), port }))
 }
 
-/** @param isProducing false for errors before the batch was sent, which are never its fault */
+/** @param isProducing false for errors before the batch was sent, which are never the batch's fault */
 function failureOf(thrown: unknown, { isProducing }: Readonly<{ isProducing: boolean }>): KafkaFailure {
   const causes = rootCauses(thrown)
   const message = [...new Set(causes.map(messageOf))].join('; ')
   const refusals = causes.flatMap((cause) => (cause instanceof Error && 'apiId' in cause ? [String(cause.apiId)] : []))
   if (refusals.length > 0)
     return { kind: 'broker', message, isPermanent: isProducing && refusals.some((id) => permanentErrors.has(id)) }
-  // The library has no codes for these two
+  // The library has no error codes for unknown topics and timeouts, so their messages are matched
   const kind = message.startsWith('Unknown topic ') ? 'broker' : /\btimed out\b/.test(message) ? 'timeout' : 'network'
   return { kind, message: message + certificateRemedy(message), isPermanent: false }
 }

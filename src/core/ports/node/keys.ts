@@ -1,4 +1,4 @@
-// node:crypto is loaded when a key is first used, because few servers need it.
+// Signs with RSA keys by node:crypto, which is loaded when a key is first used, because few servers need it.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Keys } from '../keys.ts'
 

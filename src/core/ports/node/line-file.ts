@@ -9,7 +9,7 @@ import { diskError } from './disk.ts'
 const waitingBytesMax = 4 << 20
 /** If a pipe is full, writing is tried again after this time. */
 const fullPipeMs = 50
-/** Number of attempts when the file is being closed. */
+/** How often a full pipe is tried again once the file is being closed. Then the lines are dropped. */
 const fullPipeTries = 20
 
 const { O_WRONLY, O_CREAT, O_APPEND, O_NONBLOCK } = constants

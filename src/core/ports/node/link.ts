@@ -25,7 +25,7 @@ function copyWhole(from: string, to: string): void {
   try {
     fs.rmSync(draft, { force: true })
     fs.copyFileSync(from, draft, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE)
-    // Callers sync only the directory, which is enough for a link
+    // The copy must be synced here. Callers sync only the directory, which is enough only for a link
     const file = fs.openSync(draft, 'r')
     try {
       fs.fsyncSync(file)

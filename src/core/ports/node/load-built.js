@@ -15,7 +15,10 @@ const { fileURLToPath } = process.getBuiltinModule('node:url')
 const { constants, Script } = process.getBuiltinModule('node:vm')
 const { crc32 } = process.getBuiltinModule('node:zlib')
 
-/** Set by the build: threads store their code when this file exists, and the main thread at its end. */
+/**
+ * Set only by the build. It is the path of a file whose appearance makes threads store their code; the main thread
+ * stores its own at its end. `never` turns storing off.
+ */
 const keepWhen = process.env['PROMHIVE_KEEP_CODE_WHEN']
 const keepAfterMs = 15_000
 const headBytes = 8
@@ -56,8 +59,8 @@ function load(url) {
   try {
     script.runInThisContext()(made.exports, requireFrom(url), made, path)
   } catch (thrown) {
-    // A file that this one needs could not be read. The next attempt must not find these unfinished exports, nor files
-    // that refer to them
+    // Loading has failed, for example because a required file could not be read. Forget this file's unfinished exports,
+    // and all files loaded since, which may refer to them. The next attempt then starts afresh
     for (const unfinished of [...loaded.keys()].slice(loadedBefore)) loaded.delete(unfinished)
     throw thrown
   }
@@ -116,7 +119,7 @@ const requireFrom = (url) => (/** @type {string} */ name) => {
 const lateModules = new Set(['node:crypto', 'node:tls', 'node:https', 'node:http2'])
 
 /**
- * Stands for a module of Node, which is loaded when something of it is first used.
+ * A proxy for one of Node's modules, which loads the module when one of its members is first used.
  * @param {string} name
  * @returns {object}
  */

@@ -3,10 +3,10 @@
 // after a reboot and between containers that share a volume. Of two processes that start at the same time, one gets the
 // lock. The file stays empty, because SQLite never writes to it.
 //
-// Like in Prometheus, the file is removed when the lock is released, so a file that exists at the start shows that the
-// last run did not end in order. Nobody must keep a lock on a file that was removed meanwhile. So the identity of the
-// file is compared before opening and after locking. A file with the same name is always a new one, so if the identity
-// is the same, other processes will open the locked file.
+// As in Prometheus, the file is removed when the lock is released, so a file that exists at the start shows that the
+// last run did not end cleanly. A process might therefore lock a file that has just been removed, which would exclude
+// nobody. To detect that, the identity of the file (device, inode, creation time) is compared before opening and after
+// locking. If it is unchanged, other processes will open the same, locked file.
 //
 // A Prometheus on the same directory has a BSD lock (flock) on the same file, which Linux shows in /proc/locks. To
 // prevent a Prometheus from starting, such a lock is needed too. It belongs to the open file and not to a process. So a
@@ -116,7 +116,8 @@ async function lockAsPrometheus(sqlite: typeof Sqlite, path: string, file: numbe
 
   const foreign = holder(path, 'FLOCK')
   if (foreign !== null) throw heldBy(path, foreign)
-  // A holder in another container is not listed, so only a test tells it from a conflict with the own lock
+  // /proc/locks omits holders in other containers. So `busy` means either such a holder, or a conflict with this
+  // process' own POSIX lock, as on NFS. A test with a temporary file tells which
   if (outcome === 'busy' && !(await doLockKindsConflict(sqlite, `${path}.test`))) throw heldBy(path, null)
 }
 
@@ -168,10 +169,9 @@ function identity(path: string, { create }: Readonly<{ create: boolean }>): stri
 }
 
 /**
- * The process that has a lock on the file, for the error message. (Reading the table blocks all locking on the machine
- * for
- * some 10 ms.) Lines of /proc/locks look like `1: POSIX  ADVISORY  WRITE 4711 fe:00:10339050 1073741824 1073742335`.
- * Null if there is none, or if the system does not show it.
+ * The id of the process that has a lock on the file, for the error message. Null if there is none, or if the system
+ * does not show it. Reading /proc/locks blocks all locking on the machine for some 10 ms.
+ * Its lines look like `1: POSIX  ADVISORY  WRITE 4711 fe:00:10339050 1073741824 1073742335`.
  */
 function holder(path: string, kind: 'FLOCK' | 'POSIX'): number | null {
   let table: string

@@ -6,24 +6,25 @@
 //
 // Code that begins work names it (src/core/base/thread/work.ts). The first name in a turn of the event loop
 // schedules a call at the end of the turn, before the loop waits again, so that an idle process does not wake up for
-// this. Each name costs one look at the clock.
+// this. Each name costs one reading of the clock.
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { onWork } from '../../base/thread/work.ts'
 
 /** Work is counted if it takes at least this long. */
 const heldMsMin = 10
-/** Work is logged if it takes at least this long; then how often the same kind is logged. */
+/** Work is logged if it takes at least this long. */
 const loggedMsMin = 200
 /**
  * If the thread used little CPU time, because it waited for a disk or the machine was busy,
  * work is logged only if it takes at least this long.
  */
 const idleMsMin = 1_000
+/** The same kind of work is logged at most this often. */
 const logEveryMs = 10_000
 /**
- * Maximum age of the measured CPU time when work begins.
- * So up to this much too much may be attributed to the work, but never more than its duration.
+ * The thread's CPU time is measured when a turn begins, unless the last measurement is newer than this. So work may be
+ * charged up to this much CPU time in excess, but never more than its duration.
  */
 const cpuEveryMs = 50
 
@@ -39,8 +40,8 @@ export class LoopWatch {
   #detail = ''
   #sinceMs = 0
   /**
-   * CPU time of the thread at the last measurement, which is the most expensive part here.
-   * It distinguishes long work from an overloaded machine.
+   * CPU time of the thread at the last measurement. Measuring it is the most expensive part of this class, but it
+   * distinguishes long work from an overloaded machine.
    */
   #cpuSinceMs = 0
   #cpuAskedMs = -Infinity

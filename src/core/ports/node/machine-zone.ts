@@ -15,13 +15,16 @@ export function loadMachineZones(): void {
   const chosen = process.env['ZONEINFO']
   setZoneFiles(zoneFilesIn(chosen ? [chosen, ...systemDirectories] : systemDirectories))
 
-  // The content of the file decides. The runtime goes by the name that /etc/localtime links to, which is still UTC
-  // after a container has mounted another zone there. Without a file, the runtime's own database applies
+  // The local zone is read from the file's content. The runtime would go by the name that /etc/localtime links to,
+  // which is still UTC after a container has mounted another zone there. Without a file, the runtime's database applies
   const name = (process.env['TZ'] ?? '/etc/localtime').replace(/^:/, '')
   if (!isUtc(name)) ifUsable(() => setLocalZone(decodeZoneFile(readFileSync(resolve('/usr/share/zoneinfo', name)))))
 }
 
-/** The file of UTC is never read. /etc/localtime often links to it, so a zone mounted there has overwritten it. */
+/**
+ * The file of UTC must never be read: /etc/localtime often links to it, so mounting another zone at /etc/localtime
+ * replaces UTC's file too.
+ */
 const isUtc = (name: string): boolean => /^(Etc\/)?(UTC|UCT|Universal|Zulu)$/.test(name)
 
 /** For each zone, the first directory or archive with a usable file applies. */

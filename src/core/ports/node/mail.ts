@@ -26,9 +26,9 @@ type Library = Awaited<ReturnType<typeof load>>
 type Connection = InstanceType<Library['SmtpConnection']>
 
 /**
- * RFC 5321, section 4.5.3.2. The library has one limit for all replies after the greeting, so it is the longest one,
- * for the end of the data: a server that is still scanning a mail will deliver it, and a retry would be a duplicate.
- * The signal may end a wait sooner.
+ * The timeouts of RFC 5321, section 4.5.3.2. The library has one limit for all replies after the greeting, so `replyMs`
+ * is the RFC's longest, the one for the end of the data. A server that is still scanning a mail will deliver it, so an
+ * earlier retry would be a duplicate. The signal may end a wait sooner.
  */
 const smtpTimeouts = { connectMs: 30_000, greetingMs: 300_000, replyMs: 600_000 }
 

@@ -36,7 +36,7 @@ export function cgroupLimit(read: (path: string) => string): number {
   return lowest
 }
 
-/** A container sees only some of the groups, and other systems than Linux have none. */
+/** '' if the file is unusable: a container sees only some of the groups, and only Linux has any. */
 function textOrEmpty(path: string): string {
   return ifUsable(() => readFileSync(path, 'utf8')) ?? ''
 }

@@ -9,7 +9,7 @@ function read<T>(get: () => T): T | number {
   }
 }
 
-/** Node reads a file for the resident memory, so all of these figures need a free descriptor. */
+/** All figures are NaN without a free file descriptor, because Node reads a file for the resident memory. */
 export function memoryUsage(): Pick<NodeJS.MemoryUsage, 'rss' | 'arrayBuffers'> {
   const usage = read(() => process.memoryUsage())
   return typeof usage === 'number' ? { rss: NaN, arrayBuffers: NaN } : usage
@@ -28,7 +28,7 @@ const limitOf = (name: string): number =>
 export const openFilesMax = (): number => limitOf('Max open files')
 export const virtualBytesMax = (): number => limitOf('Max address space')
 
-/** Bytes that the network of this process, which may be that of the machine, has received and sent. */
+/** Bytes received and sent in this process' network namespace, which may be that of the whole machine. */
 export function networkBytes(): readonly [received: number, sent: number] {
   const none = [NaN, NaN] as const
   const found = read(() => readFileSync('/proc/self/net/netstat', 'utf8'))

@@ -13,6 +13,7 @@ export function nodeProfiler(compute: Pick<NodeCompute, 'threads'>, logger: Logg
   // The inspector is loaded with the first profile
   const profiler = onFirstUse(async () => new (await import('./thread-profiler.ts')).ThreadProfiler())
   const own = async (order: ProfileOrder): Promise<ProfileResponse> => (await profiler()).do(order)
+  /** The kind of profile that is running; '' if none is. */
   let busy = ''
   const one = async (thread: string, response: Promise<ProfileResponse>): Promise<ThreadProfile[]> => {
     let late: NodeJS.Timeout | undefined

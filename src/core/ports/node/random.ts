@@ -1,5 +1,5 @@
-// Random numbers. The generator is that of src/core/base/rng.ts, with a seed from V8's, which has its own from the
-// operating system; `bytes` come from the kernel.
+// Random numbers. The generator is that of src/core/base/rng.ts, seeded by `Math.random`, which V8 seeds from the
+// operating system. `bytes` come from node:crypto.
 import { seededRng, type Rng } from '../../base/rng.ts'
 import type { Random } from '../random.ts'
 

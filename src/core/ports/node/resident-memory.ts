@@ -1,7 +1,10 @@
 import { openSync, readSync } from 'node:fs'
 import { isShortage } from '../../base/file-errors.ts'
 
-/** Stays open, because opening the file costs more than reading it. Null where there is none. */
+/**
+ * The descriptor of /proc/self/statm. It stays open, because opening the file costs more than reading it. Undefined
+ * before it is opened, and null if the system has no such file.
+ */
 let statm: number | null | undefined
 let pageBytes = 0
 let lastBytes = 0

@@ -50,7 +50,7 @@ export function sourcePlace(url: string, line: number, column: number): SourcePl
     if (at <= 0) low = middle + 1
     else high = middle
   }
-  // Before the first entry is the code that the build adds around a file
+  // Code before the first entry is the wrapper that the build adds around a file. It gets the first entry's place
   const place = places[Math.max(low, 1) * 3 - 1]!
   const path = paths[place >>> 16]
   return path === undefined ? null : { path, line: place & 0xffff }

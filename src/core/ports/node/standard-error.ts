@@ -17,7 +17,7 @@ export class StandardError {
   #dropped = 0
   #timer: NodeJS.Timeout | undefined
 
-  /** @param onDropped is called when the reader has caught up. */
+  /** @param onDropped is called with the number of dropped lines, once the reader has caught up. */
   constructor(onDropped: (lines: number) => void) {
     this.#onDropped = onDropped
   }
@@ -33,7 +33,7 @@ export class StandardError {
     this.#drain()
   }
 
-  /** For the end of the process, when timers no longer run. */
+  /** Writes the waiting lines while blocking the thread. For the end of the process, when timers no longer run. */
   finish(): void {
     const pause = new Int32Array(new SharedArrayBuffer(4))
     for (let idleMs = 0; this.#waitingBytes > 0 && idleMs < exitWaitMs;) {
@@ -60,7 +60,8 @@ export class StandardError {
 }
 
 /**
- * 0 if the reader has no room. After other errors the bytes count as written, because there is nowhere to report this.
+ * Returns the number of bytes written; 0 if the pipe is full. After other errors the bytes count as written, because
+ * there is nowhere to report the error.
  */
 function writeSome(bytes: Buffer): number {
   const { isTTY, _handle: handle } = process.stderr as WithHandle

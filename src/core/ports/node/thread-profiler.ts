@@ -1,4 +1,5 @@
-// Profiles its own thread with V8's inspector. Worker threads have one too (worker.ts), which the main thread controls.
+// Profiles its own thread with V8's inspector. Each worker thread has one too (thread.ts), which the main thread
+// controls.
 import {
   Session,
   type HeapProfiler as V8Heap,

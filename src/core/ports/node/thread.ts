@@ -11,7 +11,10 @@ import { exposeThread } from './stalls/thread-state.ts'
 /** The worker of a thread that only watches the main thread (`startWatcher`). */
 export function worker(): void {}
 
-/** @param setup resolves to the worker's setup. @param load imports a program, built or not. */
+/**
+ * @param setup resolves to the worker's setup.
+ * @param load imports a program, built or not.
+ */
 export async function run(
   start: WorkerStart,
   setup: Promise<unknown>,

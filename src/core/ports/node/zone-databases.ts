@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { unlessAbsent } from '../../base/file-errors.ts'
 
-/** Its functions throw if the database or a file is damaged or inaccessible. */
+/** Each function throws if the database or a file is damaged or inaccessible. */
 export type ZoneDatabase = Readonly<{
   path: string
   /** Null if there is no such file. */
@@ -15,7 +15,7 @@ export type ZoneDatabase = Readonly<{
 
 export const zoneDatabaseAt = (path: string): ZoneDatabase => (path.endsWith('.zip') ? archive(path) : directory(path))
 
-/** Zones begin with a capital. That omits tables, and the copies in posix/ and right/. */
+/** Names of zones begin with a capital. That excludes the tables, and the copies in posix/ and right/. */
 const isZoneName = (name: string): boolean => /^[A-Z]/.test(name)
 
 function directory(path: string): ZoneDatabase {

@@ -116,8 +116,8 @@ async function twoTurns(): Promise<void> {
 }
 
 /**
- * Also waits for the event loop now and then, so that a long simulation can be interrupted, and other work in its
- * process continues.
+ * A `settle` function that waits only for promises. It also waits for the event loop now and then, so that a long
+ * simulation can be interrupted, and other work in its process continues.
  */
 export function promisesOnly(): () => Promise<void> {
   let settled = 0

@@ -1,11 +1,12 @@
 // A disk in memory that loses unsynced data in a crash. It has two states: what programs see, and what is left after a
 // crash.
 //
-//   write    ─▶ visible at once; after a crash, each sector of 512 bytes has its old, new or last synced content, drawn from the seed
-//   sync     ─▶ content and size of the file are durable
-//   create, makeDirectory, rename, link, remove ─▶ visible at once; a crash keeps the first of these changes and loses the rest, drawn from the seed, except for
-//                                                  those that syncDirectory has made durable. A directory is removed
-//                                                  name by name.
+// - write: visible at once. After a crash, each sector of 512 bytes has either its new or its last synced content.
+// - sync: makes the content and size of the file durable.
+// - create, makeDirectory, rename, link, remove: visible at once, and durable after syncDirectory. Of the changes that
+// are not durable, a crash keeps the first few and loses the rest. A directory is removed name by name.
+//
+// The seed decides what a crash keeps.
 //
 // Possible faults: a limit of space, read and write errors by path, and a crash at the n-th operation.
 import { PromhiveError } from '../../base/errors.ts'
@@ -25,7 +26,7 @@ export interface SimulatedDisk extends Disk {
   crash(): void
   /** Sets the free space. Writes and new files beyond it fail with STORAGE_FULL. */
   setFree(bytes: number): void
-  /** Returns an error message for a path, or null. `verb` is the operation. */
+  /** Injects errors: returns the error message for an operation on a path, or null to let it succeed. */
   failing: ((verb: 'read' | 'write' | 'sync' | 'create', path: string) => string | null) | null
   /** Called before each operation that is counted. A test may copy the disk in its present state. */
   onOperation: ((operation: DiskOperation, path: string) => void) | null
@@ -65,6 +66,7 @@ type Inode = {
 }
 type Directory = {
   names: Map<string, Inode | Directory>
+  /** The entries that are durable. */
   safeNames: Map<string, Inode | Directory>
   isDirectory: true
 }
@@ -482,8 +484,8 @@ class MemoryDisk implements SimulatedDisk {
 }
 
 /**
- * Delays the end of a sync, so that work which was ready before continues first. Nobody may learn of the sync before it
- * is done.
+ * Delays the end of a sync by many microtasks, so that other ready work runs first. That exposes code which acts as if
+ * the sync were already done.
  */
 async function aWhile(): Promise<void> {
   for (let i = 0; i < syncMicrotasks; i++) await Promise.resolve()

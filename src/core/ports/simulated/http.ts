@@ -67,7 +67,7 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
   const latencyMs = (): number => faults.latencyMs[0] + rng.next() * (faults.latencyMs[1] - faults.latencyMs[0])
 
   /**
-   * Delays what passes through a cut until a moment after it is restored, because TCP then sends it again. Ends if the
+   * Waits while the direction `way` is partitioned, and for TCP's retransmission after it is restored. Rejects if the
    * caller gives up.
    */
   const passes = async (way: string, over: Promise<never>): Promise<void> => {

@@ -22,6 +22,7 @@ import {
 export type WireFaults = {
   /** Share of datagrams that are lost. */
   lost: number
+  /** Share of datagrams that arrive twice. */
   twice: number
   /** Share of writes to a stream that break the connection. */
   reset: number
@@ -83,7 +84,7 @@ class Wire implements SimulatedWire {
     for (const end of this.streams) if (end.host === host) end.vanish()
   }
 
-  /** Finds the socket at an address. A socket on all interfaces has the key `'' port` of its machine. */
+  /** Finds the socket at an address. Sockets are keyed by their machine and port, whatever host they were bound to. */
   #at<T>(table: ReadonlyMap<string, T>, to: Address): T | undefined {
     return table.get(`${to.host} ${to.port}`)
   }
@@ -180,7 +181,7 @@ class End implements Stream {
   peer!: End
   readonly #wire: Wire
   readonly #arrived: (Uint8Array | null)[] = []
-  /** Data that was written and has not arrived, in order. */
+  /** Data that was written and has not arrived, in order. Null is the end of the stream. */
   readonly #onWay: (Uint8Array | null)[] = []
   #failure: PromhiveError | null = null
   #wake: (() => void) | null = null

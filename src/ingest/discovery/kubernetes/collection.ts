@@ -70,15 +70,17 @@ const pageObjects = 500
 const listTimeoutMs = 60_000
 /** For how long the server should keep a watch open. Then it ends the stream, and the next watch continues. */
 const watchSeconds = 300
-/** After a failure. A watch without events proves the recovery only by its regular end. */
+/**
+ * The duration of a watch after a failure. It is short, because without events only its regular end proves recovery.
+ */
 const recoveryWatchSeconds = 10
 /**
- * Statuses of a server that is overloaded or down. They say nothing about the version, and a new list would add load.
+ * Statuses of an overloaded or unavailable server. The version stays valid, and a new list would only add load.
  */
 const unavailable: ReadonlySet<unknown> = new Set([429, 502, 503])
 /**
- * How often a page is requested again while the server is overloaded. A new list would meet the same limit at the same
- * page.
+ * How often a page is requested again while the server is overloaded. Starting the list again would not help, because
+ * it would reach the server's rate limit at the same page.
  */
 const pageRetriesMax = 10
 const retryMsMin = 800
@@ -198,7 +200,7 @@ export class Collection<T> {
       })
       const text = new TextDecoder().decode(body)
       if (status === 200) return parseJsonText(text) as RawList
-      // A refused first page loses nothing, so it is reported at once
+      // If the first page is refused, no progress is lost by failing at once
       if (next === '' || !unavailable.has(status) || retries === pageRetriesMax) throw refusal(status, text)
       const waitMs = retryAfterMs(headers['retry-after'] ?? '', clock.nowMs())
       await pause(clock, Math.min(retryMsMax, Math.max(retryMsMin, waitMs)), signal)
@@ -226,7 +228,7 @@ export class Collection<T> {
         lines.feed(bytes)
       } catch (thrown) {
         wrong = thrown
-        // not synchronously, because the HTTP client is reading
+        // Deferred, because this callback runs inside the HTTP client's read
         queueMicrotask(stop)
       }
     })

@@ -1,7 +1,7 @@
 import { PromhiveError } from '../../../core/base/errors.ts'
 
 /**
- * API servers store objects of at most 1.5 MiB; the names of the managers of their fields make them a few times larger.
+ * API servers store objects of at most 1.5 MiB. In JSON, with their `managedFields`, they are a few times larger.
  */
 const lineBytesMax = 32 << 20
 const LF = 10

@@ -6,8 +6,8 @@ import type { RawObject } from './collection.ts'
 export const prefix = '__meta_kubernetes_'
 
 /**
- * `[…_label_app, …_labelpresent_app]` by the object's label name. Thousands of objects have the same few names, which
- * are stored once.
+ * Caches the meta label names `[…_label_app, …_labelpresent_app]` for each label or annotation name. Thousands of
+ * objects have the same few names, which are then stored only once.
  */
 const names = new Map<string, readonly [value: string, present: string]>()
 const namesMax = 10_000

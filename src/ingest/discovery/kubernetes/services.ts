@@ -22,7 +22,7 @@ type RawService = RawObject &
 export type Service = Readonly<{
   labels: Labels
   targets: readonly Labels[]
-  /** The first address family of a service with two; '' for other services. */
+  /** The first address family of a dual-stack service; '' for other services. */
   primaryFamily: string
 }>
 

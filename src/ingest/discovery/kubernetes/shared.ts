@@ -47,7 +47,7 @@ export class SharedWatches {
     this.#metrics = metrics
   }
 
-  /** @param read converts objects. It must be the same function for the same path, because the results are shared. */
+  /** `wanted.read` must be the same function for the same path, because its results are shared. */
   watch<T>(wanted: Wanted<T>, listener: Listener<T>): Watch<T> {
     const { access, path, selector, metadataOnly } = wanted
     const id = JSON.stringify([access, path, selector, metadataOnly])

@@ -237,10 +237,11 @@ async function watchServices(
   const datacenter = await findDatacenter(signal)
   const watched = new Map<string, AbortController>()
   /**
-   * Services without a first response. The first groups are emitted together, so that a reload removes no targets in
-   * between.
+   * Services that have had no response yet. The first groups are held back and emitted together, so that after a reload
+   * the first service's response does not remove the targets of the others.
    */
   const pending = new Set<string>()
+  /** The groups that are held back; null once they have been emitted. */
   let held: TargetGroup[] | null = []
   let deadline: Timer | null = null
   const publish = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : appendAll(held, groups))

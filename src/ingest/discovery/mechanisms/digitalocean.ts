@@ -11,7 +11,7 @@ import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['droplets', 'databases'], (name) => `unknown DigitalOcean SD role ${quote(name)}`)
 
-/** Prometheus prints this field by mistake, always as null. */
+/** The schema of `httpclient`, a field that Prometheus prints by mistake, always as null. */
 const nothing: Schema<null> = {
   read: (node, reader, path) =>
     isNull(node) ? null : reader.problem(node.at, path, 'httpclient cannot be configured'),
@@ -141,7 +141,7 @@ async function databases(api: Api, { port }: DigitaloceanDiscovery): Promise<Lab
       prefix,
       host === '' ? '' : hostPort(host, port),
       databaseMeta(cluster),
-      // unchanged, because a label's name may contain any text
+      // The tag is not sanitized, because a label name may contain any text
       Object.fromEntries((cluster.tags ?? []).map((tag) => [`db_tag_${tag}`, true])),
     )
   })

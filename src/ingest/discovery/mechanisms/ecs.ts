@@ -148,7 +148,7 @@ function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }:
   }
 }
 
-/** Sends a request to EC2, which has machines and interfaces, and an endpoint of its own. */
+/** Sends a request to EC2, which describes machines and network interfaces. The section's `endpoint` does not apply. */
 function requestEc2(
   api: Api,
   account: AwsAccount,

@@ -42,17 +42,21 @@ export const fileDiscovery = { ...section, open }
 
 /** The wait for further changes, because editors write, rename and set times in quick succession. */
 const settleMs = 50
-/** The first wait after a shortage, because no watch reports its end. It doubles up to refresh_interval. */
+/**
+ * The first wait before a retry after a temporary error, such as EMFILE, whose end no watch reports. It doubles up to
+ * refresh_interval.
+ */
 const retryMsMin = 2_000
 
 function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
   const { clock, disk, log, metrics, trouble, watcher } = ports
+  /** Identifies this section in `metrics.fileTimes`. */
   const owner = {}
   /** The number of groups in each file when it was last read successfully; 0 for a file that never was. */
   const known = new Map<string, number>()
   /**
-   * Digests of the files whose groups have been emitted. Any change makes all files be read, and parsing them would
-   * cost much more.
+   * Digests of the files whose groups have been emitted. Any change causes all files to be read again, and the digests
+   * save parsing the unchanged ones, which costs much more than reading.
    */
   const digests = new Map<string, string>()
   const watches = new Map<string, Watch>()
@@ -85,7 +89,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     return groups?.map((group) => ({ ...group, labels: withLabel(group.labels, '__meta_filepath', path) })) ?? null
   }
 
-  /** Returns false if a shortage has left something unread. */
+  /** Returns false if a temporary error has left something unread, so that a retry is needed. */
   const readAll = (emit: (groups: readonly TargetGroup[]) => void): boolean => {
     const started = clock.monotonicMs()
     const out: TargetGroup[] = []

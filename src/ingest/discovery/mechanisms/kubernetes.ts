@@ -3,9 +3,9 @@
 //
 //   collections (pods, services, nodes, …) ─▶ objects that refer to a changed one ─▶ their groups, which are rebuilt together
 //
-// A group may contain labels of other objects: for a pod those of its node, for an endpoint those of its pod and of the
-// pod's deployment. So every object has a list of objects that it refers to, and a change spreads from an object to all
-// that refer to it, up to those that have targets.
+// A group may contain labels of other objects: a pod's group those of its node, an endpoint's those of its pod and of
+// the pod's deployment. So the references between objects are tracked, and a change propagates to all objects that
+// refer to the changed one, until it reaches those that have targets.
 import type { Labels } from '../../../core/model/labels.ts'
 import { addTo } from '../../../core/base/multi-map.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
@@ -79,7 +79,7 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
 
   /** By `kind/namespace`; `kind/` for all namespaces. */
   const collections = new Map<string, Watch<Objects[Kind]>>()
-  /** For each object, those that refer to it; both as `kind/key`. */
+  /** For each object, the objects that refer to it. All are named `kind/key`. */
   const users = new Map<string, Set<string>>()
   const changed = new WorkQueue(clock, metrics.kubernetes.queue(role))
   /** The number of lists that have neither succeeded nor failed yet. At 0, the first groups are emitted together. */

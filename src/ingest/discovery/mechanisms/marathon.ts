@@ -74,7 +74,7 @@ function open(options: MarathonDiscovery, config: string, ports: DiscoveryPorts)
   let attempt = 0
   return pollingApi(options, config, ports, async (api) => {
     const token = authTokenFile === '' ? authToken.reveal() : decodeText(ports.disk.read(authTokenFile)).trim()
-    // servers are used in turn, so that one that is down only affects its turn
+    // Servers are used in turn, so that one that is down fails only some of the refreshes
     const server = servers[attempt++ % servers.length]
     if (server === undefined) throw new PromhiveError('DISCOVERY', 'no server')
     const headers: Record<string, string> = token === '' ? {} : { authorization: `token=${token}` }

@@ -99,7 +99,7 @@ function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mec
       const { clusterInfo } = await get<Readonly<{ clusterInfo?: Cluster }>>(
         `/api/v2/clusters/${encodeURIComponent(arn)}`,
       )
-      // other clusters have no reachable brokers
+      // Only provisioned clusters have reachable brokers
       return clusterInfo?.clusterType === provisioned ? [clusterInfo] : []
     }
     const clusters =

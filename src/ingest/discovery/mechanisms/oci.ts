@@ -1,7 +1,7 @@
 // Instances of Oracle's cloud, with the address of their primary network card. Source: prometheus discovery/oci; API
 // version 20160918.
 //
-//   compartments, recursively ─▶ instances, attachments of cards ─▶ cards until the primary one
+//   compartments, recursively ─▶ instances and their network cards ─▶ each card, until the primary one is found
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import { alwaysPrinted, duration, field, filePath, int, list, secret, text } from '../../../core/schema/schema.ts'

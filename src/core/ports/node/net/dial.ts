@@ -19,7 +19,7 @@ const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 
 
 /**
  * @param onread option of the socket, see net.connect.
- * @param dueMs performance.now() at which it fails.
+ * @param dueMs performance.now() at which the attempt times out.
  * @param done called once, never before this function returns.
  * @returns a function that cancels the connection. `done` is then not called.
  */
@@ -111,7 +111,10 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
 
 const ignore = (): void => {}
 
-/** Exported for tests, because a single machine has no addresses that do not answer. */
+/**
+ * Tries the addresses of both families, as described at the head of this file. Exported for tests, because a single
+ * machine has no addresses that do not respond.
+ */
 export function race(
   addresses: readonly string[],
   connect: (address: string) => net.Socket,

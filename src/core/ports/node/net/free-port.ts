@@ -10,8 +10,8 @@ export function freePort(): Promise<number> {
 }
 
 /**
- * A port from `start` to before `end` on which nothing listens. It is handed out again only after half of the range has
- * been.
+ * A port in [start, end) on which nothing listens. A port is returned again only after half of the range has been
+ * handed out since.
  */
 export async function freePortBetween(start: number, end: number): Promise<number> {
   for (;;) {

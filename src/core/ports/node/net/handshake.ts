@@ -13,7 +13,7 @@ import {
 import { unmapped } from '../../../model/net/address.ts'
 import { EofError } from './errors.ts'
 
-/** `servername` replaces the host's name. `known`: fingerprint of a certificate that needs no authority. */
+/** `servername` replaces the host's name. `known` is the fingerprint of a certificate that needs no authority. */
 export type TlsConnect = Readonly<{
   secureContext: SecureContext
   rejectUnauthorized: boolean
@@ -44,18 +44,20 @@ export function handshakeOptions(
 }
 
 /**
- * Brackets, a zone and a final dot only say how to reach a host. Servers written in Go refuse the dot (RFC 6066,
- * section 3).
+ * The name to expect in the certificate: the host without brackets, zone and final dot, which only say how to reach it.
+ * Servers written in Go refuse a name with the dot (RFC 6066, section 3).
  */
 function certifiedName(host: string): string {
   const name = host.replace(/^\[|\]$|%.*$|\.$/g, '')
   return isIP(name) === 6 ? unmapped(new SocketAddress({ address: name, family: 'ipv6' }).address) : name
 }
 
-/** Node refuses wildcards with a single further label, such as `*.lan`. Go accepts them. */
+/**
+ * Whether a wildcard with a single further label, such as `*.lan`, covers the name. Go accepts these, Node does not.
+ */
 function isValidFor(name: string, { subjectaltname = '' }: PeerCertificate): boolean {
   const domain = /^[\w-]+(\.[a-z][\w-]*)$/.exec(name.toLowerCase())?.[1]
-  // Node escapes commas inside of names, so none can pose as two
+  // Splitting is safe: Node escapes commas inside of names, so one name cannot pose as two
   return domain !== undefined && subjectaltname.toLowerCase().split(', ').includes(`dns:*${domain}`)
 }
 

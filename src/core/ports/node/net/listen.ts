@@ -9,7 +9,7 @@ import { isWildcard, printAddress, type Address } from '../../../model/net/addre
 import { addressesOf } from './lookup.ts'
 
 /**
- * @param taken addresses that the caller listens on already. A name then means another of its addresses.
+ * @param taken addresses that the caller already listens on. For a host name, another of its addresses is preferred.
  * @returns the address with the selected port.
  */
 export async function listenTcp(
@@ -20,8 +20,8 @@ export async function listenTcp(
   const listen = (options: object): Promise<unknown> => once(server.listen(options), 'listening')
   if ('fd' in at) await listen(at)
   else if (isWildcard(at.host)) {
-    // Without a host, Node binds both families, or IPv4 on a machine without IPv6. For 0.0.0.0, another socket may have
-    // the port on IPv6
+    // Without a host, Node binds both families, or IPv4 on a machine without IPv6. If that fails for 0.0.0.0, bind only
+    // IPv4, because another socket may have the port on IPv6
     await listen({ port: at.port }).catch((thrown: unknown) =>
       at.host === '0.0.0.0' ? listen(at) : Promise.reject(thrown),
     )
@@ -43,7 +43,7 @@ export async function listenUdp({ host, port }: Address): Promise<Socket> {
   return bind('::', port).catch(() => bind('0.0.0.0', port))
 }
 
-/** Node overrides this setting of Linux only for TCP. */
+/** Whether Linux binds IPv6 sockets to IPv6 only (bindv6only). Node overrides this setting for TCP, but not for UDP. */
 function bindsOneFamily(): boolean {
   return ifUsable(() => readFileSync('/proc/sys/net/ipv6/bindv6only', 'latin1'))?.startsWith('1') === true
 }

@@ -1,5 +1,5 @@
 // Looks up the addresses of names like Go: in /etc/hosts, then with DNS.
-// DNS needs no thread, so names that nobody answers for do not delay others.
+// DNS needs no thread, so names whose servers do not respond do not delay others.
 // Names that DNS does not know are passed to the system (getaddrinfo also knows mDNS and the machine's own name).
 // This needs a thread of libuv's small pool, which the log also needs for writes and syncs, so only a few names are
 // looked up at a time.
@@ -18,7 +18,7 @@ import { nodeResolver } from '../resolver.ts'
  */
 export type HostLookup = (host: string) => Promise<readonly string[]>
 
-/** If a name server answers only one of the two questions, the other answer is awaited for this time. */
+/** Once one of the queries for A and AAAA records has a response, the other is awaited for this long. */
 const secondResponseMs = 300
 /** Limit of lookups by the system, which leaves some threads for files. */
 const systemLookupsMax = Math.max(2, Number(process.env['UV_THREADPOOL_SIZE'] ?? 4) - 2)

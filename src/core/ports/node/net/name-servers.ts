@@ -14,7 +14,7 @@ import {
   type DnsResponse,
 } from './dns-message.ts'
 
-/** How long a server that did not answer is asked after the others. */
+/** After a server has timed out, it is queried last for this long. */
 const asideMs = 10_000
 const codes = { success: 0, formatError: 1, noSuchName: 3, notImplemented: 4, refused: 5 }
 

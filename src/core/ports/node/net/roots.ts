@@ -24,8 +24,8 @@ export type SystemRoots = Readonly<{
 }>
 
 /**
- * Reads the files at every call. Throws UNAVAILABLE in a shortage, because a part of the authorities must not be taken
- * for all.
+ * Reads the files at every call. Throws UNAVAILABLE if a file cannot be read for now (EMFILE, ENOMEM), because the
+ * caller would cache the incomplete list.
  */
 export function systemRoots(environment: Readonly<Record<string, string | undefined>>): SystemRoots {
   const found = new Set<string>()
@@ -63,7 +63,7 @@ export function systemRoots(environment: Readonly<Record<string, string | undefi
   return { certificates: [...found], denied }
 }
 
-/** Files in a directory. Leaves out links to other files of the same directory, which are hashes of their contents. */
+/** The files in a directory. Omits links within the directory, which only name the same files by their hashes. */
 function namesIn(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true })
     .filter(
@@ -87,8 +87,8 @@ export function authoritiesIn(text: string): string[] {
       const { ca, subjectAltName, keyUsage: extendedUsage, raw } = new X509Certificate(pem)
       if (!ca || subjectAltName === undefined || extendedUsage !== undefined || pem.includes('BEGIN TRUSTED'))
         return pem
-      // An authority with names may be the server itself. OpenSSL wants that stated if its key is marked only for
-      // signing certificates
+      // An authority with subject alternative names may be the server itself. If its key is marked only for signing
+      // certificates, OpenSSL accepts it for a server only with explicit trust, so that is appended
       const lines = Buffer.concat([raw, trustedForServers])
         .toString('base64')
         .replace(/.{1,64}/g, '$&\n')

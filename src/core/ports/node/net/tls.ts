@@ -31,7 +31,7 @@ const versions: Readonly<Record<TlsVersion, SecureVersion>> = {
 
 /**
  * As in Go, clients never renegotiate, and connect to old devices that lack secure renegotiation (RFC 5746). The second
- * option alone would also allow insecure renegotiation. A function, so that a start does not load cryptography.
+ * option alone would also allow insecure renegotiation. This is a function so that a start does not load node:crypto.
  */
 const secureOptions = (): number => constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT
 

@@ -1,4 +1,4 @@
-// Measures for how long a thread has been stuck. Time without progress counts only if the thread has itself to blame:
+// Measures for how long a thread has been stuck. Time without progress counts only if the thread itself is the cause:
 //
 //   it computes                        its CPU time counts, so a starved thread gets longer
 //   it sleeps, as on a lock or a pipe  the time counts
@@ -7,14 +7,17 @@
 //
 // One check adds at most one interval of sleep, so the time for which a machine was suspended does not count either.
 
-/** `unknown`: the system does not show the states of threads, so all time counts like sleep. */
+/**
+ * `held`: the thread waits for the disk or for swap, or is stopped. `unknown`: the system does not show the states of
+ * threads, so all time counts like sleep. `unreadable`: the state cannot be read now.
+ */
 export type ThreadState =
   | Readonly<{ kind: 'running' | 'sleeping' | 'held'; cpuMs: number }>
   | Readonly<{ kind: 'unknown' }>
   | Readonly<{ kind: 'unreadable' }>
 
 export type ThreadView = Readonly<{
-  /** Changes with each progress. */
+  /** A counter that changes whenever the thread makes progress. */
   progress(): number
   isInDiskCall(): boolean
   state(): ThreadState

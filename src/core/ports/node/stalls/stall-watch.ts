@@ -2,7 +2,7 @@
 //
 //   main thread ──watches──▶ each worker ──watches──▶ main thread
 //
-// A thread only for watching would also notice if all others were stuck at once, but costs 12 MiB. So only a program
+// A dedicated watcher thread would also notice if all others were stuck at once, but costs 12 MiB. So only a program
 // without workers starts one.
 import { noteIdle } from '../../../base/thread/progress.ts'
 import type { LogFormat } from '../logger.ts'

@@ -2,7 +2,7 @@
 
 type Evaluated = Readonly<{ result?: Readonly<{ value?: unknown }> }>
 
-/** The frames of the interrupted code follow that of this expression. */
+/** Takes a stack trace. In it, the frames of the interrupted code follow the frame of this expression. */
 const evaluation = { expression: 'Error.stackTraceLimit = 30, new Error().stack' }
 
 /**
