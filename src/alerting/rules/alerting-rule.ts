@@ -1,3 +1,30 @@
+// The alerts of one alerting rule.
+//
+//              in the result              active for `for`
+//   (nothing) ──────────────▶ pending ─────────────────────▶ firing ──┐ not in the result, within `keep_firing_for`
+//                                │                             │  ▲───┘
+//                 not in the result: forgotten   not in the result ▼
+//                                                           inactive: kept and sent as resolved for 15 minutes
+//
+// A result can also leave an alert unknown: when samples cannot be read, or a result during a warm-up lacks it. An
+// unknown alert keeps its state. It neither resolves nor comes closer to firing, and does not count against the limit.
+//
+// A slot is the scheduled time of an evaluation. A warm-up is the period after a downtime in which queries still lack
+// recent samples. A record is the rule's stored state, which survives restarts and moves between nodes. An alert is
+// live while it is pending or firing. A result is partial if it has `lacks`, the reasons why samples could not be read.
+//
+// Fields of an alert:
+//   beganAtMs      when it became pending. This identifies its incident, and never changes
+//   activeAtMs     the start of `for`: at first `beganAtMs`, then postponed by time in which the alert was unknown
+//   seenAtMs       the last slot that confirmed it
+//   lastSentAtMs   the last slot that sent it. Setting this to null has it sent again without the resend delay
+//   validUntilMs   when Alertmanagers resolve it by timeout, unless it is sent again
+//   replaced       of a pending alert: the resolved one with the same labels, which returns if this one never fires
+//
+// If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops
+// new alerts.
+//
+// Source: prometheus rules/alerting.go.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { alertLimits } from '../../core/base/limits.ts'
 import type { Labels } from '../../core/model/labels.ts'
@@ -12,36 +39,6 @@ import type { AlertingRuleOptions, RulePairs } from './options.ts'
 import type { QueryVector } from './querying.ts'
 import type { RuleSamples } from './samples.ts'
 import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
-
-/**
- * The alerts of one alerting rule.
- *
- *              in the result              active for `for`
- *   (nothing) ──────────────▶ pending ─────────────────────▶ firing ──┐ not in the result, within `keep_firing_for`
- *                                │                             │  ▲───┘
- *                 not in the result: forgotten   not in the result ▼
- *                                                           inactive: kept and sent as resolved for 15 minutes
- *
- * A result can also leave an alert unknown: when samples cannot be read, or a result during a warm-up lacks it. An
- * unknown alert keeps its state. It neither resolves nor comes closer to firing, and does not count against the limit.
- *
- * A slot is the scheduled time of an evaluation. A warm-up is the period after a downtime in which queries still lack
- * recent samples. A record is the rule's stored state, which survives restarts and moves between nodes. An alert is
- * live while it is pending or firing. A result is partial if it has `lacks`, the reasons why samples could not be read.
- *
- * Fields of an alert:
- *   beganAtMs      when it became pending. This identifies its incident, and never changes
- *   activeAtMs     the start of `for`: at first `beganAtMs`, then postponed by time in which the alert was unknown
- *   seenAtMs       the last slot that confirmed it
- *   lastSentAtMs   the last slot that sent it. Setting this to null has it sent again without the resend delay
- *   validUntilMs   when Alertmanagers resolve it by timeout, unless it is sent again
- *   replaced       of a pending alert: the resolved one with the same labels, which returns if this one never fires
- *
- * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops
- * new alerts.
- *
- * Source: prometheus rules/alerting.go.
- */
 
 export type { Alert }
 export type AlertState = Alert['state']

@@ -1,10 +1,8 @@
+// The slots (scheduled evaluation times) of a rule group are `phase + k * interval` since the epoch. The phase is a
+// hash of file and name, so that groups are spread over the interval, and all nodes, and Prometheus, agree on the
+// slots.
+// Source: prometheus rules/group.go EvalTimestamp.
 import { labelsHash } from '../../core/base/xxhash64.ts'
-
-/**
- * When a group is evaluated: at `phase + k * interval` since the epoch, the phase being a hash of file and name, so
- * that groups are spread over the interval, and all nodes, and Prometheus, agree on the slots. Source: prometheus
- * rules/group.go EvalTimestamp.
- */
 
 /** The phase of a group in ms, 0 ≤ phase < intervalMs. */
 export function groupPhaseMs(file: string, name: string, intervalMs: number): number {
@@ -22,7 +20,7 @@ export function pathEndings(file: string): string[] {
   return file.split('/').map((_, i, parts) => parts.slice(-i - 1).join('/'))
 }
 
-/** The groups of a PrometheusRule have this file, followed by `‹namespace›/‹name›`. */
+/** The file name of a group from a PrometheusRule resource is this prefix, followed by `‹namespace›/‹name›`. */
 export const resourceFilePrefix = 'prometheusRule/'
 
 /** The last slot at or before `nowMs`. */

@@ -1,3 +1,5 @@
+// Tracks the series that one rule wrote at its last evaluation, with their open handles. Series that are not written
+// again get a staleness marker. A handle is opened once per series, and released when the series ends.
 import {
   Transaction,
   type AppendResult,
@@ -11,11 +13,6 @@ import { labelsKey } from '../../core/model/labels.ts'
 import { staleNaN } from '../../core/model/staleness.ts'
 import { hashOf } from './records.ts'
 import type { RuleSamples, TimedSamples } from './samples.ts'
-
-/**
- * The series that one rule wrote at its last evaluation, with their open handles. Series that are not written again get
- * a staleness marker. Handles are opened once per series and released when it ends.
- */
 
 /** `hash` is set when it is first needed. */
 export type WrittenSeries = Readonly<{ labels: Labels; handle: SeriesHandle }> & { hash?: number }
@@ -64,15 +61,15 @@ export class WrittenSeriesSet {
     return all
   }
 
-  /** Identifies the series in the rule's record. */
+  /** The hashes of the series, by which the rule's stored record (records.ts) identifies them. */
   hashes(): number[] {
     return Array.from(this.#series.values(), (series) => (series.hash ??= hashOf(series.labels)))
   }
 
   /**
-   * Writes the samples at `timeMs`, and staleness markers for series of the last time that are gone. Rejects as the
-   * appender does; then it is unknown whether the samples were written, and the next write repeats the markers. Writes
-   * may overlap.
+   * Writes the samples at `timeMs`, and staleness markers for the series of the previous write that are gone. Rejects
+   * if the appender does; it is then unknown whether the samples were written, and the next write repeats the markers.
+   * Writes may overlap.
    * @param lateMs how much older than the newest samples these may be.
    */
   async write(samples: RuleSamples, timeMs: number, appender: Appender, lateMs = 0): Promise<WriteOutcome> {
@@ -95,6 +92,7 @@ export class WrittenSeriesSet {
       const labels = samples.labels[i]!
       const key = labelsKey(labels)
       let series = this.#series.get(key)
+      // Reopen a series that a limit has refused, so that it is tried again
       if (this.#exemptMax < Infinity && series !== undefined && appender.isRefused(series.handle)) {
         appender.release(series.handle)
         this.#series.delete(key)
@@ -147,6 +145,7 @@ export class WrittenSeriesSet {
     ])
     transaction.leave()
     this.unsynced.delete(unsynced)
+    // If the markers were not written, keep their series, so that the next write ends them
     for (const [key, series] of ended.status === 'rejected' ? gone : []) {
       if (this.#series.has(key)) appender.release(series.handle)
       else this.#series.set(key, series)

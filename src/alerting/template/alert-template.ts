@@ -1,3 +1,5 @@
+// Templates in labels and annotations of alerting rules.
+// They have `.Labels`, `.ExternalLabels`, `.ExternalURL`, `.Value`, and variables with the same values.
 import type { Histogram } from '../../core/model/histogram.ts'
 import { printHistogram } from '../../core/model/histogram-text.ts'
 import { labelPairs } from '../../core/model/labels.ts'
@@ -8,13 +10,8 @@ import { prometheusFunctions, queryResult } from './functions.ts'
 import { MapValue, PrintedValue, StructValue, type ListValue } from './value.ts'
 
 /**
- * Templates in labels and annotations of alerting rules.
- * They have `.Labels`, `.ExternalLabels`, `.ExternalURL`, `.Value`, and variables with the same values.
- */
-
-/**
- * Is put before each alert template. As in Prometheus, it is part of the text, so the columns in error messages include
- * it.
+ * Prepended to each alert template. As in Prometheus, it is part of the text, so it counts in the columns of error
+ * messages.
  */
 const definitions =
   '{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}'

@@ -1,10 +1,7 @@
+// The syntax tree of a Go text/template. `from` is the UTF-16 offset of a node in the source; Go's messages count from
+// there.
 import { utf8Length } from '../../core/base/bytes.ts'
 import { quote } from '../../core/model/labels.ts'
-
-/**
- * The syntax tree of a Go text/template. `from` is the UTF-16 offset of a node in the source; Go's messages count from
- * there.
- */
 
 /** A parsed text. Error messages begin with its name. */
 export type TemplateSource = Readonly<{ name: string; text: string }>

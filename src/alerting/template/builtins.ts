@@ -1,3 +1,5 @@
+// The functions that all Go templates have. execute.ts evaluates `and`, `or` and `call`; for these, the table below
+// only declares the parameters.
 import { escapeHtml, escapeQuery } from '../../core/base/escapes.ts'
 import { compareText, quote } from '../../core/model/labels.ts'
 import { escapeJs, textOfArguments } from './escape-text.ts'
@@ -19,11 +21,6 @@ import {
   typeName,
   withoutInterface,
 } from './value.ts'
-
-/**
- * The functions that all Go templates have. `and`, `or` and `call` are evaluated in execute.ts; here are only their
- * parameters.
- */
 
 const any = 'reflect.Value'
 const empty = 'interface {}'
@@ -196,7 +193,7 @@ function less(first: unknown, second: unknown): boolean {
   }
 }
 
-/** The error of `call`. Data of templates never includes functions. */
+/** Throws the error of the builtin `call`. It always fails, because the data of templates never includes functions. */
 export function callOf(name: string, fn: unknown): never {
   if (fn === null || fn === undefined) throw new FunctionError('call of nil')
   throw new FunctionError(

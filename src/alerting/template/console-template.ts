@@ -1,3 +1,5 @@
+// Templates of console pages: HTML with libraries of shared definitions.
+// Source: prometheus web/web.go, template.go ExpandHTML.
 import { escapeQuery } from '../../core/base/escapes.ts'
 import type { ParsedTemplate, Template } from './expand.ts'
 import { parseTemplate } from './expand.ts'
@@ -7,11 +9,6 @@ import { escapeTemplate } from './html-template.ts'
 import { sortedKeys } from './print.ts'
 import type { Methods } from './value.ts'
 import { ListValue, MapValue, StructValue } from './value.ts'
-
-/**
- * Templates of console pages: HTML with libraries of shared definitions. Source: prometheus web/web.go, template.go
- * ExpandHTML.
- */
 
 const definitions =
   '{{$rawParams := .RawParams }}{{$params := .Params}}{{$path := .Path}}{{$externalLabels := .ExternalLabels}}'

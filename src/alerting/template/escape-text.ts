@@ -1,9 +1,7 @@
+// Support for the escaping functions of Go templates: `js`, and the conversion of arguments that it shares with `html`
+// and `urlquery`. Source: text/template/funcs.go.
 import { sprint } from './print.ts'
 import { stringOf } from './value.ts'
-
-/**
- * The escaping functions js and urlquery of all Go templates. Source: text/template/funcs.go, net/url QueryEscape.
- */
 
 const jsForms: Readonly<Record<string, string>> = {
   '\\': '\\\\',

@@ -1,3 +1,9 @@
+// Executes a parsed Go template with some data. A "body" is one named template of the set. Execution is synchronous and
+// bounded: a function that needs outside data, such as `query`, throws `Unanswered`, and expand.ts fetches the answer
+// and runs the template again.
+//
+// Rules, messages and terms are those of Go's text/template/exec.go: `dot` is the current data, and `final` is the
+// value that the previous command of a pipeline passes on.
 import { quote } from '../../core/model/labels.ts'
 import type {
   Command,
@@ -35,13 +41,6 @@ import {
   typeName,
   withoutInterface,
 } from './value.ts'
-
-/**
- * Executes the bodies of a template with some data.
- * Execution is synchronous and bounded; expand.ts answers functions that need data from outside.
- * Source of the rules and messages: Go's text/template/exec.go. `#node` is the current node in Go's terms, because
- * messages name it.
- */
 
 /**
  * The reason why an expansion failed, with the complete message:
@@ -83,6 +82,7 @@ export type Filters = ReadonlyMap<Statement, readonly ((value: unknown) => unkno
 
 /** Means that the command gets no value from the pipeline. */
 const missing = Symbol('missing')
+/** The arguments of a call that has none. */
 const onlyItself: readonly Operand[] = []
 
 type Ending = 'end' | 'break' | 'continue'
@@ -99,7 +99,9 @@ export class Execution<E> {
   readonly #filters: Filters
   readonly #context: FunctionContext<E>
   #body: TemplateBody
+  /** The node that is being executed, which error messages name. */
   #node: Node | null = null
+  /** The stack of variables: their names here, and their values at the same indexes of `#values`. */
   #names: string[] = []
   #values: unknown[] = []
   #depth = 0
@@ -143,7 +145,7 @@ export class Execution<E> {
     return this.#out.parts.join('')
   }
 
-  /** If a function runs a body by its name, errors name this body, and then become errors of the function. */
+  /** Runs a body for a template function, such as `tmpl`. Its errors become errors of that function. */
   #executeNamed(name: string, data: unknown): string {
     const body = this.#bodies.get(name)
     if (body === undefined) throw new FunctionError(`html/template: ${quote(name)} is undefined`)
@@ -284,6 +286,7 @@ export class Execution<E> {
     }
   }
 
+  /** Pops the variables that were declared since the stack had the length `mark`. */
   #forget(mark: number): void {
     this.#names.length = mark
     this.#values.length = mark
@@ -515,7 +518,7 @@ export class Execution<E> {
     return this.#invoke(dot, found as TemplateFunction<E>, { isBuiltin: own === undefined }, at, node.name, args, final)
   }
 
-  /** @param words the function and its arguments, or nothing. */
+  /** @param words the operands of the command: the function, then its arguments. Empty for a call without arguments. */
   #invoke(
     dot: unknown,
     fn: TemplateFunction<E>,

@@ -1,3 +1,9 @@
+// Parses and expands templates.
+//
+// Templates are executed synchronously. If a function such as `query` needs data from outside, the execution stops with
+// a "question", such as the query's expression. Once that is answered, the template is executed again from the start,
+// with all answers so far. It gets the same answers as before, so it reaches the same point and continues. Nearly all
+// templates ask no questions, and never wait.
 import type { TemplateBody } from './ast.ts'
 import { builtins } from './builtins.ts'
 import type { Answer, Budget, ExecutionLimits, Filters } from './execute.ts'
@@ -6,15 +12,6 @@ import { messageOf } from '../../core/base/errors.ts'
 import type { TemplateProblem } from './parse.ts'
 import { parseBodies } from './parse.ts'
 import type { FunctionTable } from './value.ts'
-
-/**
- * Parses and expands templates.
- *
- * Templates are executed synchronously. If a function such as `query` needs data from outside, the execution ends with
- * a question. When the question has been answered, the template is executed again with all answers so far.
- * It gets the same answers as before, so it asks the same questions up to the new one.
- * Nearly all templates ask no questions, and never wait.
- */
 
 /** A set of bodies that can call each other by name. Never changes. */
 export type Template<E> = Readonly<{
@@ -157,7 +154,7 @@ function run<E>(
         ...(execution.isTooLong && { isTooLong: true }),
         ...(execution.hasUnknownName && { isInvalid: true }),
       }
-    // The stack of the process ended before the depth limit was reached
+    // The JavaScript stack has overflowed before the depth limit was reached
     if (thrown instanceof RangeError)
       return { kind: 'failed', message: `template: ${template.name}: exceeded maximum template depth` }
     throw thrown

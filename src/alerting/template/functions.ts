@@ -33,13 +33,14 @@ const resultType = 'template.queryResult'
 type TemplateSample = Readonly<{ labels: ReadonlyMap<string, string>; value: unknown }>
 
 type Call = (args: readonly unknown[], context: FunctionContext<TemplateEnv>) => unknown
+/** Declares a template function with these parameter types. */
 const row = (params: readonly GoType[], call: Call): TemplateFunction<TemplateEnv> => ({ params, call })
 const onText = (change: (text: string) => unknown): TemplateFunction<TemplateEnv> =>
   row(['string'], ([text]) => change(text as string))
 const onNumber = (change: (value: number) => unknown): TemplateFunction<TemplateEnv> =>
   row(['interface {}'], ([value]) => change(toFloat(value)))
 
-/** The question of `query` is the expression, and the answer comes from `queryResult`. */
+/** `query` passes its expression to `ask` (expand.ts). The caller answers with a result made by `queryResult`. */
 export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, TemplateFunction<TemplateEnv>>([
   ['query', row(['string'], ([expr], { ask }) => ask(expr as string))],
   ['first', row([resultType], ([result]) => first(result))],

@@ -1,5 +1,6 @@
 /**
- * The position in an HTML document at which a text ends. It decides how the next value must be escaped.
+ * Tracks the context at a position in an HTML document, such as text, an attribute, a URL or a script. The context
+ * decides how a value at that position must be escaped.
  * Source of the states and their transitions: Go's html/template (context.go, transition.go).
  */
 
@@ -100,7 +101,10 @@ export function isScriptLiteral(state: HtmlState): boolean {
   return state === 'jsDoubleQuoted' || state === 'jsSingleQuoted' || state === 'jsTemplate' || state === 'jsRegexp'
 }
 
-/** The context at the start of a value, if an attribute name or an unquoted value is about to begin. */
+/**
+ * The context in which an inserted value lands. Inside a tag, the value begins an attribute name or an unquoted
+ * attribute value; other contexts stay as they are.
+ */
 export function nudge(c: HtmlContext): HtmlContext {
   switch (c.state) {
     case 'tag':
@@ -128,7 +132,8 @@ type Step = Readonly<{ context: HtmlContext; read: number }>
 const failed = (error: string, text: string): Step => ({ context: errorContext(error), read: text.length })
 
 /**
- * The context after a part of the text. `read` is the length of this part; it may be 0 only if the state has changed.
+ * Reads a prefix of the text, and returns the context after it. `read` is the prefix's length, and is 0 only if the
+ * state has changed.
  */
 export function contextAfter(c: HtmlContext, text: string): Step {
   if (c.delim === '') {

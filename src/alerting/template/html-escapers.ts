@@ -1,3 +1,5 @@
+// Escapes values for the different positions in an HTML document.
+// Source: Go's html/template (html.go, js.go, css.go, url.go).
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { escapeHtml, unicodeEscape } from '../../core/base/escapes.ts'
 import { textOfArguments } from './escape-text.ts'
@@ -6,11 +8,6 @@ import { goJson } from './json.ts'
 import { printValue, stringForm } from './print.ts'
 import type { SafeKind } from './value.ts'
 import { SafeText, TimeValue } from './value.ts'
-
-/**
- * Escapes values for the different positions in an HTML document. Source: Go's html/template (html.go, js.go, css.go,
- * url.go).
- */
 
 /** Replaces a value that is not allowed at its position. */
 const filtered = 'ZgotmplZ'
@@ -107,6 +104,7 @@ function textOf(value: unknown): string {
   return value instanceof SafeText ? value.text : printValue(value)
 }
 
+/** An escaping table: `chars` matches the characters to escape, and `form` gives the replacement of each. */
 type Forms = Readonly<{ chars: RegExp; form: (char: string) => string }>
 
 function forms(

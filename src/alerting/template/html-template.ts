@@ -1,3 +1,7 @@
+// Makes a template safe for HTML. Each action gets the escapers for its position in the document. In the static text,
+// comments are removed, and a `<` that begins no tag is escaped. A body (named template) that is called at different
+// kinds of positions is copied for each of them.
+// Source of the rules: Go's html/template/escape.go.
 import { quote } from '../../core/model/labels.ts'
 import type { List, Pipe, Statement, TemplateBody } from './ast.ts'
 import { lineOf, locate, printNode } from './ast.ts'
@@ -17,13 +21,6 @@ import {
 import type { EscaperName } from './html-escapers.ts'
 import { escapers } from './html-escapers.ts'
 import { FunctionError } from './value.ts'
-
-/**
- * Makes a template safe for HTML. Each action gets the escapers for its position in the document,
- * and comments and single `<` are removed from the text.
- * A body that is called at different kinds of positions is copied for each of them. Source of the rules: Go's
- * html/template/escape.go.
- */
 
 /**
  * @param byName whether functions call bodies by name, so that all bodies must be escaped, and not only those that the
@@ -52,14 +49,16 @@ type Scope = {
   readonly bodies: Map<string, TemplateBody>
   readonly called: Set<string>
 }
+/** `leaving` has the contexts at the `break` and `continue` statements of the current `range`. */
 type RangeScope = { readonly leaving: HtmlContext[] }
 type Escaped<T> = Readonly<{ context: HtmlContext; node: T }>
 
 type BranchStatement = Extract<Statement, { kind: 'if' | 'with' | 'range' }>
 
+/** The context after `break` or `continue`, which execution never reaches. */
 const dead: HtmlContext = { ...textContext, state: 'dead' }
 const predefined: ReadonlySet<string> = new Set(['html', 'urlquery'])
-/** Predefined escapers with the same effect. */
+/** For each escaper, the predefined function (`html` or `urlquery`) that has the same effect. */
 const alike: Partial<Record<EscaperName, EscaperName>> = {
   attrEscaper: 'html',
   htmlEscaper: 'html',
@@ -67,7 +66,7 @@ const alike: Partial<Record<EscaperName, EscaperName>> = {
   urlEscaper: 'urlquery',
   urlNormalizer: 'urlquery',
 }
-/** After the first of these escapers, the others have no effect. */
+/** For each escaper, those that have no effect directly after it. */
 const redundant: Partial<Record<EscaperName, readonly EscaperName[]>> = {
   commentEscaper: ['attrEscaper', 'htmlEscaper'],
   cssEscaper: ['attrEscaper'],
@@ -367,7 +366,8 @@ class TemplateEscaper {
     }
     let node: Statement = { ...statement }
     if (own !== null && moves) {
-      // Runs as the equivalent filter: with its own arguments, or with the result of the previous commands
+      // The pipeline's own `html` or `urlquery` must run only once. If it just takes the previous command's result, it
+      // moves into the filters. If it has its own arguments, it stays, and the filter is dropped.
       if (pipe.commands.length > 1 && last.args.length === 1)
         node = { ...statement, pipe: { ...pipe, commands: pipe.commands.slice(0, -1) } }
       else names.splice(names.indexOf(own), 1)

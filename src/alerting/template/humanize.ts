@@ -1,13 +1,10 @@
+// Formats numbers for people, like the templates of Prometheus and Alertmanager.
+// Source: prometheus/common helpers/templates.
 import { utc } from '../../core/base/time-zone.ts'
 import { goFloatProblem, parseGoFloat } from '../../core/model/number-text.ts'
 import { formatFloat } from './float-text.ts'
 import { printTime } from './time.ts'
 import { DurationValue, FunctionError, TimeValue, typeName } from './value.ts'
-
-/**
- * Formats numbers for people, like the templates of Prometheus and Alertmanager. Source: prometheus/common
- * helpers/templates.
- */
 
 /** Converts a number or a text with a number. */
 export function toFloat(value: unknown): number {
@@ -22,6 +19,7 @@ export function toFloat(value: unknown): number {
   throw new FunctionError(`can't convert ${value === null || value === undefined ? '<nil>' : typeName(value)} to float`)
 }
 
+/** Formats with four significant digits, like Go's %.4g. */
 const four = (value: number): string => formatFloat(value, 'g', 4)
 const largePrefixes = ['k', 'M', 'G', 'T', 'P', 'E', 'Z', 'Y']
 const smallPrefixes = ['m', 'u', 'n', 'p', 'f', 'a', 'z', 'y']
@@ -83,7 +81,7 @@ export function humanizeDuration(value: number): string {
   return `${sign}${four(size)}s`
 }
 
-/** @param value seconds since the epoch. Like Go, rounds to milliseconds. */
+/** @param value seconds since the epoch. As in Go, the result is truncated to milliseconds. */
 export function timeOf(value: number): TimeValue {
   if (!Number.isFinite(value)) throw new FunctionError('value is NaN or Inf')
   const nanos = value * 1e9

@@ -1,3 +1,4 @@
+// Converts template values to JSON like Go's encoding/json.
 import { escapeJson } from '../../core/base/escapes.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'
 import { printValue, sortedKeys } from './print.ts'
@@ -15,8 +16,6 @@ import {
   StructValue,
   TimeValue,
 } from './value.ts'
-
-/** Converts template values to JSON like Go's encoding/json. */
 
 type Unsupported = Readonly<{ error: string }>
 

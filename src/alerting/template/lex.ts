@@ -1,7 +1,7 @@
 /**
- * Divides a Go text/template into tokens: text outside of `{{ }}`, and operators, names and literals inside. The first
- * error ends the tokens, as the last one. Messages are those of Go's text/template/parse, because users see them in
- * promtool and in alerts.
+ * Divides a Go text/template into tokens: text outside of `{{ }}`, and operators, names and literals inside. Lexing
+ * stops at the first error, which becomes the last token. Messages are those of Go's text/template/parse, because users
+ * see them in promtool and in alerts.
  */
 
 export type TokenKind =

@@ -1,7 +1,6 @@
+// Decodes literals of Go: strings, characters and numbers.
 import { parseGoFloat } from '../../core/model/number-text.ts'
 import type { NumberConstant } from './ast.ts'
-
-/** Decodes literals of Go: strings, characters and numbers. */
 
 const simple: Readonly<Record<string, number>> = {
   a: 7,

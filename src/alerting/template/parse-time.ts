@@ -1,10 +1,9 @@
+// Go's time.ParseInLocation for UTC: parses a text with a layout, which shows how the reference time is written.
 import { daysInMonth, daysOf } from '../../core/base/calendar.ts'
 import { utc } from '../../core/base/time-zone.ts'
 import { quote } from '../../core/model/labels.ts'
 import { layoutWord, months, weekdays } from './time.ts'
 import { FunctionError, TimeValue } from './value.ts'
-
-/** Go's time.ParseInLocation for UTC: parses a text with a layout, which shows how the reference time is written. */
 
 type Parts = {
   year: number
@@ -28,7 +27,7 @@ const offsetPattern = (word: string): string => {
   return `([+-])(\\d\\d)${`${colon}(\\d\\d)`.repeat(count - 1)}`
 }
 
-/** The pattern of a text, and how its parts are used. */
+/** A regular expression for one element of a layout, and a function that stores its match in the parts of the time. */
 type Reader = readonly [pattern: string, take: (parts: Parts, found: readonly string[]) => void]
 
 const number = (
@@ -73,7 +72,7 @@ const readers: Readonly<Record<string, Reader>> = {
   MST: ['[A-Z]{3,5}|[+-]\\d\\d(?:\\d\\d)?', (parts, found) => (parts.zoneName = found[0]!)],
 }
 
-/** For a word of the layout. */
+/** The reader for one element of the layout, such as `2006` or `-07:00`. */
 function readerOf(word: string): Reader {
   const known = readers[word]
   if (known !== undefined) return known

@@ -1,3 +1,5 @@
+// Parses the text of a template. Never throws. An invalid text gives one problem, because Go also stops at the first
+// one. Source of the language: Go's text/template/parse.
 import { utf8Length } from '../../core/base/bytes.ts'
 import { quote } from '../../core/model/labels.ts'
 import type {
@@ -15,11 +17,6 @@ import { isEmptyBody } from './ast.ts'
 import type { Token } from './lex.ts'
 import { lex } from './lex.ts'
 import { readNumber, unquote } from './literals.ts'
-
-/**
- * Parses the text of a template. Never throws. An invalid text gives one problem, because Go also stops at the first
- * one. Source of the language: Go's text/template/parse.
- */
 
 export type TemplateProblem = Readonly<{
   /** The message in Go's words, without `template: name:line: `. */
@@ -63,6 +60,7 @@ export function parseBodies(
 /** Ends the parsing at the first problem. Caught within this file. */
 class Stop extends Error {}
 
+/** An `{{end}}` or `{{else}}`, which ends a list of statements. */
 type Ending = Readonly<{ kind: 'end' | 'else'; from: number; text: string }>
 
 class Parser {

@@ -1,3 +1,4 @@
+// Go's fmt.Sprint, Sprintln and Sprintf for template values.
 import { compareText, quote } from '../../core/model/labels.ts'
 import { formatFloat } from './float-text.ts'
 import { printDuration, printGoTime, printTime } from './time.ts'
@@ -17,9 +18,7 @@ import {
   typeName,
 } from './value.ts'
 
-/** Go's fmt.Sprint, Sprintln and Sprintf for template values. */
-
-/** Like Go, refuses a larger width or precision. */
+/** As in Go, a larger width or precision is refused. */
 const widthMax = 1_000_000
 const addressOfEverything = '0xc000000000'
 

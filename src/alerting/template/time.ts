@@ -1,11 +1,10 @@
+// Go's time.Time and time.Duration: how they are printed, and their methods.
 import { calendarDay, daysOf } from '../../core/base/calendar.ts'
 import { localZone, utc } from '../../core/base/time-zone.ts'
 import type { TimeZone } from '../../core/base/time-zone.ts'
 import { quote } from '../../core/model/labels.ts'
 import type { Methods } from './value.ts'
 import { BytesValue, DurationValue, FunctionError, LocationValue, NamedInteger, TimeValue } from './value.ts'
-
-/** Go's time.Time and time.Duration: how they are printed, and their methods. */
 
 const secondNanos = 1_000_000_000n
 const dayMs = 86_400_000
@@ -110,7 +109,7 @@ export const layoutWord =
   /2006|January|Jan|Monday|Mon|MST|__2|002|01|02|03|04|05|06|15|_2(?!006)|Z070000|Z07:00:00|Z0700|Z07:00|Z07|-070000|-07:00:00|-0700|-07:00|-07|PM|pm|[.,]0+(?![0-9])|[.,]9+(?![0-9])|1|2|3|4|5/g
 
 const two = (value: number): string => String(value).padStart(2, '0')
-/** The parts of a time, by how the reference time shows them. */
+/** Prints each element of a layout. The keys are from Go's reference time, Mon Jan 2 15:04:05 MST 2006. */
 const printers: Readonly<Record<string, (time: CalendarTime) => string>> = {
   '2006': ({ year }) => (year < 0 ? '-' : '') + String(Math.abs(year)).padStart(4, '0'),
   '06': ({ year }) => two(((year % 100) + 100) % 100),

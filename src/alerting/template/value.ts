@@ -1,18 +1,15 @@
+// The values in templates, and the Go values that they stand for:
+// - undefined: no value, printed as `<no value>`
+// - null: nil in an interface
+// - string, boolean: string, bool
+// - number: float64
+// - bigint: any integer type, printed as int
+// - the classes below: maps, slices, structs, times, durations, text that is marked as safe, and others
+//
+// Each class can have methods. `pointer` means that Go has a pointer to the value, which shows in the names of types.
 import { utf8Bytes, utf8Length } from '../../core/base/bytes.ts'
 import { utc } from '../../core/base/time-zone.ts'
 import type { TimeZone } from '../../core/base/time-zone.ts'
-
-/**
- * The values in templates, which stand for values of Go:
- *
- *   undefined   no value (prints `<no value>`)      string, boolean   the same in Go
- *   null        nil in an interface                 bigint            any integer type, printed as int
- *   number      float64                             the classes below: maps, slices, structs, times, durations, text
- *                                                   that is marked as safe, others
- *
- * Each class can have methods. `pointer` means that Go has a pointer to the value, which is visible in the names of
- * types.
- */
 
 /** Methods by name. The first argument is the receiver. */
 export type Methods<T> = Readonly<Record<string, Method<T>>>
@@ -23,8 +20,8 @@ export type Method<T> = Readonly<{
 }>
 
 /**
- * The name of a Go type, such as 'string',
- * 'interface {}' or '*template.sample'. 'reflect.Value' stands for a parameter that takes any value unchanged.
+ * The name of a Go type, such as 'string', 'interface {}' or '*template.sample'. 'reflect.Value' stands for a parameter
+ * that takes any value unchanged.
  */
 export type GoType = string
 

@@ -1,5 +1,5 @@
-// The time and the memory that one backtest may use. It runs on the main thread of a server, so it also has to pause
-// for other work.
+// The budget of time and memory for one backtest. A backtest runs on the main thread of a server, so this also makes it
+// pause for other work.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
@@ -33,7 +33,10 @@ export class Allowance {
     this.#startedMs = this.#resumedMs = monotonicMs()
   }
 
-  /** To be awaited in every long loop. Throws if the time is up, or if nobody waits for the result any more. */
+  /**
+   * Yields to other work once the time slice is used up; await it in every long loop. Throws if the backtest has timed
+   * out or was canceled.
+   */
   pace(): Promise<void> | undefined {
     const nowMs = this.monotonicMs()
     if (nowMs - this.#resumedMs < sliceMs) return undefined
@@ -45,7 +48,7 @@ export class Allowance {
     return nextTurn().then(() => void (this.#resumedMs = this.monotonicMs()))
   }
 
-  /** Like `pace`, for work that cannot wait for a promise. */
+  /** For work that cannot await `pace`: throws if the thread has been blocked for too long. */
   checkBlocking(): void {
     if (this.monotonicMs() - this.#resumedMs > blockingMsMax)
       throw new BacktestRefusal('these templates: they take too long')
@@ -56,7 +59,7 @@ export class Allowance {
     this.#resumedMs = Math.max(this.#resumedMs, this.monotonicMs() - sliceMs)
   }
 
-  /** Counts a time in which an alert was active. */
+  /** Counts one period in which an alert was active against the limit. */
   keepPeriod(): void {
     if (++this.#periods > backtestLimits.periodsMax)
       throw new BacktestRefusal(

@@ -13,8 +13,8 @@ import { renamedNames } from './renamed-names.ts'
 import { precisionMs, type InstantSample, type Selector, type StoredSeries } from './stored-series.ts'
 
 /**
- * A target that should expose a metric, and whose scrapes from `sinceMs` on show whether it does. It has `newNames`
- * instead.
+ * A target that should expose `metric`. Its scrapes from `sinceMs` on show whether it does. `newNames` are similar
+ * metrics of its job that have appeared instead.
  */
 export type ExpectedSource = Readonly<{
   job: string
@@ -30,6 +30,7 @@ const sampledScrapes = 16
 /** How many of a selector's former series, jobs and targets of a job are examined. */
 const examinedMax = { series: 200, jobs: 3, instances: 3 } as const
 
+/** Matches the names of metrics that count failures, which many exporters create only with the first failure. */
 export const countsFailures =
   /(^|_)(errs?|errors?|exceptions?|fail[a-z]*|panics?|timeouts?|drop(s|ped)|refus[a-z]+|reject[a-z]+|evict[a-z]+|discard[a-z]+)(_|$)/i
 /** Exporters such as those for MySQL and probes stay up while their subject is down, but omit its metrics. */
@@ -73,15 +74,15 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
   const { metric, job, instances, lastMs } = ending
   const targets = ofTargets(job, instances)
   const series = [...named(metric), ...targets]
-  // Only some label values have ended
+  // The metric still has samples on these targets, so only some of its label values have ended
   if (await stored.hasSamples(series, lastMs + precisionMs)) return []
   const last = await stored.samplesAt(series, lastMs - 1, examinedMax.series)
   const scrapes = await stored.samplesAt([...named('up'), ...targets], lastMs - 1)
-  // Pushed samples have no target
+  // Without `up`, the samples were pushed, and there is no target to check
   if (scrapes.length === 0) return []
-  // A counter that exists before the first failure would have a series at 0
+  // A failure counter that never had a series at 0 is created on first use, so it may well be missing
   if (countsFailures.test(metric) && last.every(({ value }) => value !== 0)) return []
-  // Samples with timestamps of their own may just be late
+  // Samples with their own timestamps may just be late, so wait an hour before judging them missing
   const isScrapeTime = last.some(({ timeMs }) => scrapes.some((scrape) => scrape.timeMs === timeMs))
   const sinceMs = lastMs + (isScrapeTime ? precisionMs : hourMs)
   const firstMs = await stored.firstSampleMs([...named('up'), ...targets], lastMs - weekMs, lastMs)
