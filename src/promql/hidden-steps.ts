@@ -1,5 +1,5 @@
-// Removes steps for which samples are missing from a result, because a sum of some of the series would look like the
-// sum of all.
+// Removes from a query's result the steps at which the query could not read all samples. Otherwise a sum of only some
+// series would look like the sum of all.
 import type { RawSeries } from './leaf/leaf-result.ts'
 import type { QueryValue } from './result.ts'
 import { absent, rowHasSamples, type Vector } from './vector.ts'
@@ -7,7 +7,7 @@ import { absent, rowHasSamples, type Vector } from './vector.ts'
 /** Closed ranges of evaluation times, ms. */
 export type HiddenSteps = readonly Readonly<{ startMs: number; endMs: number }>[]
 
-/** Changes the columns of the result. Samples of a range vector stay, because none of them depends on others. */
+/** May modify `value`. The raw samples of a range vector stay, because each is correct even if others are missing. */
 export function withoutSteps(value: QueryValue, hidden: HiddenSteps): QueryValue {
   if (hidden.length === 0) return value
   const isHidden = (timeMs: number): boolean =>

@@ -1,14 +1,17 @@
 // Decides in which stage each leaf of a query runs on the shards, and which of the nodes above it (plan/chains.ts) are
 // pushed down with it.
 //
-//   no chain             ─▶ run ─▶ done
-//   chain with a join    ─▶ count its series, or run it if they are few ─▶ wait for the other side ─┐
-//   chain without a join ───────────────────────────────────────────────────────────────────────────┴▶ run with the pushdown ─▶ done
-//                                                              an error, or equal labels on two shards └▶ run without it ─▶ done
+// A leaf is a selector with the work that shards do for each series. Its chain is the operations above it that shards
+// could do too, such as label_replace or a join; each of them is a link. A stage is one round of requests from the
+// coordinator to the shards.
 //
-// The last path leaves the chain to the coordinator, so duplicates are merged or reported exactly as if nothing had
-// been pushed down. While the shards count the series of a join, they also check whether the other side may narrow
-// the selector (narrowing.ts).
+//   no chain             ─▶ run
+//   chain without a join ─▶ run with the pushdown
+//   chain with a join    ─▶ count its series (few are run at once) ─▶ wait for the other side ─▶ run with the pushdown
+//
+// If a pushdown fails, or gives series with equal labels on two shards, the leaf runs again without it. That leaves the
+// chain to the coordinator, so duplicates are merged or reported exactly as if nothing had been pushed down. While the
+// shards count the series of a join, they also check whether the other side may narrow the selector (narrowing.ts).
 import { limits } from '../core/base/limits.ts'
 import type { Budget } from './budget.ts'
 import type { Evaluation } from './evaluate.ts'
@@ -24,11 +27,11 @@ import type { Steps } from '../core/base/steps.ts'
 import { settleNames } from './vector.ts'
 
 export type ScheduleOptions = Readonly<{
-  /** Nothing is pushed down with leaves that read older samples. Infinity: with no leaf. */
+  /** A leaf that reads samples from before this time gets no pushdown. Infinity turns pushdown off. */
   pushdownFromMs: number
   /** Default: `fewSeriesMax`. */
   fewSeriesMax?: number
-  /** Without it, all selectors stay as they are. */
+  /** Restricts the selectors of joins. Without it, all selectors stay as they are. */
   narrowing?: Narrowing | null
 }>
 
@@ -41,8 +44,9 @@ export type KeptReason = 'otherSources' | 'fewSeries' | 'largeSide' | 'equalLabe
 /** One leaf on its way through the stages. */
 export type LeafTask = {
   readonly index: number
-  /** What is still meant to be pushed down; when the leaf is done, what has been. */
+  /** The operations to push down, or null. It may be shortened until the leaf is done. */
   chain: Chain | null
+  /** The lowest operation that the coordinator evaluates although it was in the chain, and why; otherwise null. */
   kept: Readonly<{ node: Node; reason: KeptReason }> | null
   /** The series that the selector finds, and the storage workers that have them; null until they are counted. */
   selected: Readonly<{ series: number; workers: number }> | null
@@ -209,7 +213,7 @@ function keepFrom(task: LeafTask, first: number, reason: KeptReason): void {
   task.chain = worthwhile({ base, links: links.slice(0, first), top: null })
 }
 
-/** Null for a chain that only checks the leaf's series, all of which travel anyway. */
+/** Returns the chain, or null if it only checks series: the shards would then send as much as without it. */
 function worthwhile(chain: Chain | null): Chain | null {
   return chain === null || (chain.top === null && chain.links.every(isCheck)) ? null : chain
 }

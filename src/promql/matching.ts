@@ -1,6 +1,8 @@
-// Binary operators between two vectors. The series that belong together are found once for all steps;
-// then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr,
-// VectorUnless.
+// Binary operators between two vectors. The series that belong together are found once for all steps, and each pair is
+// then one loop over the steps. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr, VectorUnless.
+//
+// A vector has a row for each series, and a cell for each of its steps (vector.ts). A series' signature is its labels
+// that `on` or `ignoring` selects. Series match if their signatures are equal.
 import { growTo } from '../core/base/grow-column.ts'
 import { LabelSetNumbers } from '../core/model/label-sets.ts'
 import { labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../core/model/labels.ts'
@@ -41,10 +43,7 @@ export type BinaryContext = Readonly<{
   onMatch?: (labels: Labels) => void
 }>
 
-/**
- * A signature is the labels that have to be equal on both sides. Assigns numbers to signatures, the same for matching
- * series of both sides.
- */
+/** Numbers the signatures, so that matching series of both sides get the same number. */
 export class Signatures {
   readonly #matching: VectorMatching
   readonly #nameSet: ReadonlySet<string>
@@ -57,6 +56,7 @@ export class Signatures {
   get count(): number {
     return this.#numbers.count
   }
+  /** The number of each row's signature. */
   of(vector: Vector): Int32Array {
     const out = new Int32Array(vector.length)
     for (let i = 0; i < vector.length; i++) out[i] = this.#numberOf(vector.labels[i]!)
@@ -81,7 +81,10 @@ class ResultRows {
   /** By the number of a label set: its newest row, or −1. */
   readonly #rows: number[] = []
   readonly #strict: boolean
-  /** @param strict with a single step, equal labels are an error (or, with delayed names, two rows). */
+  /**
+   * @param strict false with delayed name removal. If there is only one step, series with equal labels then get
+   * separate rows instead of causing an error.
+   */
   constructor(steps: number, rows: number, strict: boolean, budget: Budget) {
     this.vector = startVector(steps, rows, budget)
     this.#budget = budget
@@ -94,7 +97,10 @@ class ResultRows {
     if (number === this.#rows.length) this.#rows.push(-1)
     return number
   }
-  /** The row for a series with these labels: an existing one, or a new one. @param number `numberOf` the labels. */
+  /**
+   * The row for a series with these labels: an existing one, or a new one.
+   * @param number the result of `numberOf(labels)`.
+   */
   row(labels: Labels, number: number, dropName: boolean, createdUs: number | null = null): number {
     const { vector } = this
     const known = this.#rows[number]!
@@ -107,6 +113,7 @@ class ResultRows {
     this.#rows[number] = row
     return row
   }
+  /** Throws if the cell already has a sample. */
   claim(cell: number): void {
     if (this.vector.presence[cell] !== absent) throw duplicateError(duplicateText)
   }
@@ -183,6 +190,7 @@ export function setOperation(left: Vector, right: Vector, matching: VectorMatchi
   if (right.length === 0) return left
   if (left.length === 0) return right
   const rows = new ResultRows(steps, left.length + right.length, !delayed, budget)
+  // `or` takes all samples of the left side, and those of the right side at steps without a matching left one
   const none = new Uint8Array(steps)
   for (const [side, sides, vector] of [
     [none, null, left],
@@ -257,6 +265,7 @@ export function vectorOperation(left: Vector, right: Vector, matching: VectorMat
 }
 
 /**
+ * Evaluates an operator for each pair of matching series.
  * At each step, the "one" side has at most one series for a signature.
  * The "many" side may have more; with one-to-one matching, this is the left side.
  */
@@ -265,9 +274,11 @@ class Join {
   readonly #context: BinaryContext
   readonly #many: Vector
   readonly #one: Vector
+  /** For each row of the "many" side, the number of its signature. `#oneOf` is the same for the "one" side. */
   readonly #manyOf: Int32Array
   readonly #oneOf: Int32Array
   readonly #signatureCount: number
+  /** Whether the "many" side is the right operand, as with `group_right`. */
   readonly #swapped: boolean
   readonly #rows: ResultRows
   readonly #steps: number
@@ -279,7 +290,7 @@ class Join {
   /** Values that replace missing series of the "many" side and of the "one" side; null if none do. */
   readonly #fillMany: number | null
   readonly #fillOne: number | null
-  /** One-to-one: steps at which a signature has a result. A second result is an error. */
+  /** By signature and step: 1 if there is a match. With one-to-one matching, a second match is an error. */
   readonly #matched: Uint8Array
   /**
    * Many-to-one: steps at which labels of a result are used, for each signature. The same labels twice at one step are
@@ -392,6 +403,10 @@ class Join {
     return withoutLabels(withoutMetadata(labels), this.#labelSet)
   }
 
+  /**
+   * Applies the operator to row `i` of the "many" side and row `j` of the "one" side.
+   * @param covered gets a 1 at each step at which row `j` has a sample, so that the other steps can be filled in.
+   */
   #pair(i: number, j: number, covered: Uint8Array | null): void {
     const many = this.#many
     const one = this.#one
@@ -548,13 +563,16 @@ class Join {
   }
 }
 
+/** Where the results of one pair of series go. */
 type Target = {
   readonly labels: Labels
   /** The number of the labels in `ResultRows`. */
   readonly number: number
   readonly createdUs: number | null
+  /** The row in the result; −1 until the pair has its first sample. */
   row: number
+  /** The index of the pair's first step in `#matched`. */
   readonly matchedBase: number
-  /** Null for one-to-one matching. */
+  /** The same in `#inserted`; null for one-to-one matching. */
   readonly insertedBase: number | null
 }

@@ -22,9 +22,9 @@ import { absent, type Vector } from './vector.ts'
 /** Each value is looked up in the index of each block, which pays only if the selector finds far more series. */
 const seriesPerValueMin = 4
 const valuesMax = 256
-/** For all values together. A longer pattern is slow to compile, and a far longer one would fail the query. */
+/** The length of all values together. A longer pattern is slow to compile, and a far longer one fails the query. */
 const charactersMax = 32 << 10
-/** Fewer series are read as fast as a matcher is made. */
+/** With no more series than this, reading them all is as fast as narrowing the selector. */
 const seriesMin = 32
 
 /** The narrowing of one evaluation. */
@@ -117,7 +117,10 @@ function matcherFor(vector: Vector, names: readonly string[], countMax: number):
   return { name: best.name, kind: '=~', value: literals.join('|') }
 }
 
-/** An index cannot look up the series without a label, and a pattern must be valid text of a moderate length. */
+/**
+ * Whether the values make a useful matcher. An index cannot look up '', which means series without the label, and a
+ * pattern must be valid text of a moderate length.
+ */
 function canLookUp(values: ReadonlySet<string>): boolean {
   const characters = values.values().reduce((sum, value) => sum + value.length, 0)
   return characters <= charactersMax && values.values().every((value) => value !== '' && value.isWellFormed())

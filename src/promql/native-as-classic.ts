@@ -13,7 +13,10 @@ import { SampleColumns, type SelectQuery, type SeriesSet, type SeriesSource } fr
 import { isStaleAt, staleHigh, staleLow } from '../core/model/staleness.ts'
 import type { Budget } from './budget.ts'
 
-/** What a selector needs from native histograms. */
+/**
+ * What a selector needs from native histograms. `matchers` select the histograms, and `takes` says whether the
+ * selector's matchers for `le` accept a bound.
+ */
 type Wanted = Readonly<{
   suffix: '_bucket' | '_count' | '_sum'
   matchers: readonly Matcher[]
@@ -71,11 +74,13 @@ class BothKinds implements SeriesSet {
   readonly #query: SelectQuery
   readonly #suffix: Wanted['suffix']
   readonly #classic: SeriesSet
-  /** For each series that is made: its native histogram, and its bound; '' for counts and sums. */
+  /** For each converted series: its native histogram, and in `#bounds` its `le`, which is '' for counts and sums. */
   readonly #natives: Native[] = []
   readonly #bounds: string[] = []
   readonly #hasCreationTimes: boolean
+  /** The second selection of the native histograms; null until one of them is read. */
   #set: SeriesSet | null = null
+  /** The native histogram whose samples are in `#columns`. Its buckets are read one after the other. */
   #open: Native | null = null
   readonly #columns = new SampleColumns()
 

@@ -97,7 +97,7 @@ export function scalarOperation(op: BinaryOp): (a: number, b: number) => number 
   }
 }
 
-/** The result of an operation with a histogram: a histogram, whether a comparison is true, or null for no result. */
+/** The result of an operation with a histogram; null if there is none. `keep` is false only if a comparison fails. */
 export type HistogramOutcome = Readonly<{ histogram: Histogram; keep: boolean }> | null
 
 /**

@@ -27,7 +27,7 @@ export const calendarFunctions: Readonly<Record<string, (seconds: number) => num
   day_of_month: (seconds) => dateAt(seconds).day,
   day_of_week: (seconds) => {
     const weekday = (daysAt(seconds) + 4) % 7 // the epoch was a Thursday
-    return weekday < 0 ? weekday + 7 : weekday + 0 // no −0
+    return weekday < 0 ? weekday + 7 : weekday + 0 // adding 0 turns −0 into 0
   },
   day_of_year: (seconds) => daysAt(seconds) - daysOf(dateAt(seconds).year, 1, 1) + 1,
   days_in_month: (seconds) => {

@@ -17,15 +17,18 @@ import type { HistogramSum } from '../../core/model/histogram-sum.ts'
 /** Larger histograms are left to the general operations. */
 export const bucketsMax = 1024
 /**
- * Set by `contains`: the index of each bucket of the outer histogram, and where each bucket of the inner one is among
- * them.
+ * Scratch memory that `contains` fills. `indexes`: the bucket index of each bucket of `outer`. `places`: for each
+ * bucket of `inner`, the position of the same bucket in `outer.positiveBuckets`.
  */
 const indexes = new Int32Array(bucketsMax)
 const places = new Int32Array(bucketsMax)
 const counts = new Float64Array(bucketsMax)
 const kahan = new Compensated()
 
-/** Whether `outer` has all buckets of `inner`, and neither has negative ones. */
+/**
+ * Whether the fast operations apply: both histograms have the same schema and bounds, neither has negative buckets, and
+ * `outer` has all buckets of `inner`. If so, `indexes` and `places` are set.
+ */
 function contains(outer: Histogram, inner: Histogram): boolean {
   const { schema, zeroThreshold, positiveBuckets } = outer
   if (
@@ -53,7 +56,7 @@ function contains(outer: Histogram, inner: Histogram): boolean {
   return true
 }
 
-/** Writes the index of each bucket. @returns their number. */
+/** Writes the index of each bucket of the spans to `into`. Returns their number, or −1 if they do not fit. */
 function expand(spans: readonly Span[], into: Int32Array): number {
   let n = 0
   let index = 0
@@ -98,7 +101,10 @@ export function scaledDifference(last: Histogram, first: Histogram, factor: numb
   }
 }
 
-/** Changes a sum to which nothing else refers. Returns false, and changes nothing, if `addToSum` is needed. */
+/**
+ * Adds `other` to `sum` in place, so nothing else may refer to `sum`. Returns false, and changes nothing, if the
+ * general `addToSum` is needed.
+ */
 export function addInPlace(sum: HistogramSum, other: Histogram): boolean {
   if (!contains(sum.value, other)) return false
   const value: MutableHistogram = sum.value
@@ -108,7 +114,7 @@ export function addInPlace(sum: HistogramSum, other: Histogram): boolean {
   value.isFloat = true
   if (!usesCustomBuckets(value)) {
     value.zeroCount = added(value.zeroCount, rest.zeroCount, other.zeroCount)
-    // The compensation of `other`, which turns −0 into 0
+    // Also add the compensation of `other`, which is 0. That turns −0 into 0
     value.zeroCount = added(value.zeroCount, kahan.rest, 0)
     rest.zeroCount = kahan.rest
   }
@@ -126,7 +132,7 @@ export function addInPlace(sum: HistogramSum, other: Histogram): boolean {
   return true
 }
 
-/** The new sum. Its compensation is in `kahan.rest`. */
+/** Adds a value to a Kahan sum with the compensation `rest`. Leaves the new compensation in `kahan.rest`. */
 function added(sum: number, rest: number, value: number): number {
   kahan.set(sum, rest)
   kahan.add(value)

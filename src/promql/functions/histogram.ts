@@ -23,7 +23,7 @@ import type { FunctionContext } from './instant.ts'
 import { ClassicBuckets, nativeFraction, nativeQuantile } from './quantile.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
 
-/** Buckets of one classic histogram, ascending by bound. */
+/** One classic histogram: its labels without `le`, and each bucket's row in the input and bound, ascending by bound. */
 type Classic = Readonly<{ labels: Labels; rows: readonly number[]; bounds: readonly number[] }>
 
 const bucketLabel: ReadonlySet<string> = new Set(['le'])
@@ -97,8 +97,8 @@ function parseBound(text: string): number | null {
 }
 
 /**
- * Rows of the result by labels. Two samples of one series at the same step are an error, unless names are removed
- * later.
+ * Builds the result, with one row for each label set. Two samples of one row at the same step are an error. Metric
+ * names are removed here, except with delayed name removal (`delayed`), in which case they keep the rows apart.
  */
 class Output {
   readonly vector: Vector
@@ -130,6 +130,7 @@ class Output {
   }
 }
 
+/** How one result is computed from each histogram. `histogram_quantiles` has one for each quantile. */
 type Evaluation = Readonly<{
   /** Labels of the result at a step, made from those of the histogram. */
   labels: (labels: Labels, step: number) => Labels
@@ -261,7 +262,7 @@ export function histogramQuantiles(
   )
 }
 
-/** @param spans positions of the bounds and the vector. */
+/** @param span position of the vector in the query, for annotations. */
 export function histogramFraction(
   lower: Float64Array,
   upper: Float64Array,

@@ -1,6 +1,8 @@
-// info(): adds the labels of info series, such as target_info, to the series with the same identifying labels. Source:
-// prometheus promql/info.go. The value of an info series is the time of its sample here, so that the newer of two
-// series with the same labels counts.
+// info(): adds the labels of info series, such as target_info, to the series with the same identifying labels,
+// `instance` and `job`. Source: prometheus promql/info.go.
+//
+// A signature is an info series' name with its identifying labels. In the vector of info series, each value is the time
+// of the sample in seconds, so that the newest series wins if several have the same signature.
 import {
   keyPart,
   labelsKey,
@@ -31,6 +33,7 @@ import type { FunctionContext } from './instant.ts'
 const identifying = ['instance', 'job'] as const
 
 /**
+ * @param base the series that get the labels: info's first argument.
  * @param matchers matchers of info's second argument, as in the query; empty if it has none.
  * @throws PROMQL_EXECUTION if two info series contradict each other.
  */
@@ -59,6 +62,7 @@ export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[]
       if (kind === absent) continue
       budget.tick(8)
       let result: Labels | null = labels
+      // The added labels may differ from step to step. They are built again when other info series apply
       if (!isInfo[i]) {
         const sources = wanted.at(labels, k)
         const key = sources.join()
@@ -139,6 +143,7 @@ class InfoSeries {
     for (const rows of this.#bySignature.values())
       if (rows.length > 1) for (let k = 0; k < steps; k++) this.#newest(rows, k)
   }
+  /** The row with the newest sample at a step; −1 if none of the rows has one. Throws on a tie. */
   #newest(rows: readonly number[], step: number): number {
     const { steps, presence, values, labels } = this.#info
     let best = -1
@@ -196,6 +201,10 @@ function signature(name: string, labels: Labels): string {
   return key
 }
 
+/**
+ * Adds the labels of the info series in the rows `sources`. Existing labels are not overwritten.
+ * @param dataNames the only labels to add; if it is empty, all are added.
+ */
 function enriched(labels: Labels, sources: readonly number[], info: Vector, dataNames: ReadonlySet<string>): Labels {
   const added = new Map<string, string>()
   for (const row of sources) {

@@ -24,7 +24,7 @@ import type { Histogram } from '../../core/model/histogram.ts'
 import { calendarBeyond, calendarFunctions } from './calendar.ts'
 import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 
-/** What all functions need: whether names are removed at the end of the query, and the budget. */
+/** What all functions need. `delayed`: metric names are only flagged now, and removed at the end of the query. */
 export type FunctionContext = Readonly<{ delayed: boolean; budget: Budget }>
 
 const simple: Readonly<Record<string, (x: number) => number>> = {
@@ -255,7 +255,8 @@ export function absentSteps(input: Vector, matchers: readonly Matcher[], budget:
 
 /**
  * The labels that a selector demands by a single `=` matcher. A further matcher for the same label removes it again.
- * By then, Prometheus' storage has moved matchers that only exclude series to the end.
+ * The order of the matchers matters. Prometheus sees them after its storage has moved those that only exclude series to
+ * the end, so the same is done here.
  * Source: prometheus tsdb/querier.go (PostingsForMatchers), promql/functions.go.
  */
 function absentLabels(matchers: readonly Matcher[]): Labels {
@@ -307,7 +308,7 @@ export function labelReplace(
     const replaced = result === null ? own : withLabel(own, dst!, result)
     context.budget.reserve(labelSetBytes(replaced))
     labels.push(replaced)
-    // If no series has the label yet, they all stay different
+    // Two series can become equal only if a label is overwritten, so duplicates are searched only then
     mayBeEqual ||= labelValue(own, dst!) !== ''
     if (result !== null && dst === '__name__' && drops !== null) drops[i] = 0
   }

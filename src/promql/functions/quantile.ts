@@ -23,7 +23,10 @@ export class ClassicBuckets {
   length = 0
   bounds = new Float64Array(16)
   counts = new Float64Array(16)
-  /** Whether `quantile` had to correct counts, for an annotation; with details. */
+  /**
+   * For an annotation: whether `quantile` had to correct falling counts. The next three fields have the lowest and
+   * highest corrected bound, and the largest correction.
+   */
   forced = false
   minBucket = Infinity
   maxBucket = -Infinity
@@ -156,6 +159,7 @@ export function nativeQuantile(
   buckets.fill(histogram)
   const custom = usesCustomBuckets(histogram)
   const hasNaN = Number.isNaN(histogram.sum) // observations of NaN are in the count but in no bucket
+  // Find the bucket `at` that has the quantile. For high quantiles, the search begins at the last bucket
   const forward = hasNaN || phi < 0.5
   let rank = (forward ? phi : 1 - phi) * histogram.count
   let count = 0
@@ -173,6 +177,7 @@ export function nativeQuantile(
   const bucketCount = at < 0 ? 0 : buckets.counts[at]!
   const negatives = histogram.negativeBuckets.length
   const positives = histogram.positiveBuckets.length
+  // Narrow the zero bucket if all other buckets have one sign, and avoid interpolating towards an infinite bound
   if (!custom && lower < 0 && upper > 0) {
     if (negatives === 0 && positives > 0) lower = 0
     else if (positives === 0 && negatives > 0) upper = 0

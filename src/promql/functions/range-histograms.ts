@@ -44,6 +44,7 @@ export function histogramGrowth(
 ): Histogram | null {
   const { times, histograms, starts } = series
   const first = histograms[a]!
+  // Fast path for a counter without resets
   if (isCounter && starts === null && b - a > 1 && onlyGrows(histograms, a, b)) {
     const last = histograms[b - 1]!
     const factor = growthFactor(
@@ -63,6 +64,7 @@ export function histogramGrowth(
   let growth = b - a > 1 ? rawGrowth(series, a, b, isCounter, noting) : null
   if (b - a > 1 && growth === null) return null
   const began = starts === null || !isCounter ? 0 : starts[a]!
+  // If the counter began at zero within the range, its first sample is growth too. A start time of 0 is unknown
   if (began !== 0 && began > endMs - rangeMs && began < times[a]!) {
     if (growth === null) growth = first
     else {
@@ -100,6 +102,10 @@ function onlyGrows(histograms: readonly Histogram[], a: number, b: number): bool
   return true
 }
 
+/**
+ * The last histogram of the window minus the first, without extrapolation. For a counter, the value before each reset
+ * is added back. Null, with a warning, if the window mixes exponential and custom buckets.
+ */
 function rawGrowth(
   series: HistogramSeries,
   a: number,
@@ -272,8 +278,8 @@ export function interpolatedHistogram(
 }
 
 /**
- * rate, increase and delta of anchored and smoothed ranges; extendedGrowth does the same for floats. [a,
- * b) includes samples outside of (startMs, endMs].
+ * rate, increase and delta of anchored and smoothed ranges. `extendedGrowth` (kernels/counter.ts) does the same for
+ * floats, and explains the method. The window [a, b) includes samples outside of the range (startMs, endMs].
  */
 export function extendedHistogramGrowth(
   series: HistogramSeries,

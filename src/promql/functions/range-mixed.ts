@@ -11,11 +11,13 @@ import { histogramInstantGrowth, type HistogramSeries, type Noting } from './ran
 type MixedWindow = Readonly<{ frame: WindowFrame; k: number; series: HistogramSeries; a: number; b: number }>
 
 /**
- * Counts resets or changes over floats and histograms, sorted by time; −1 if an anchored range has no samples of its
- * own.
+ * Counts the resets, or else the changes, in a window's floats and histograms, taken in time order. A switch between
+ * the two kinds counts as both. Returns −1 if an anchored range has no samples of its own.
+ * @param anchorMs the start of an anchored range, which begins with the last sample up to then; otherwise null.
  */
 export function mixedEvents({ frame, series, a, b, k }: MixedWindow, resets: boolean, anchorMs: number | null): number {
   const { lo, hi, times, values, startTimes } = frame
+  // `f` and `h` are the indexes of the next float and the next histogram
   let f = lo[k]!
   const fEnd = hi[k]!
   let h = a
@@ -72,13 +74,17 @@ export function mixedEvents({ frame, series, a, b, k }: MixedWindow, resets: boo
   return count
 }
 
-/** irate or idelta of the last two samples of a window, if at least one of them is a histogram. */
+/**
+ * irate or idelta of the last two samples of a window that has histograms. Returns the result if both are histograms.
+ * If both are floats, writes the result to the frame, and returns null. One of each gives only a warning.
+ */
 export function mixedInstantGrowth(
   { frame, series, a, b, k }: MixedWindow,
   isRate: boolean,
   noting: Noting,
 ): Histogram | null {
   const { lo, hi, times, values, startTimes, out, present, base } = frame
+  // Step back over the last sample, so that `f` or `h` is the index of the sample before it
   let f = hi[k]! - 1
   let h = b - 1
   if (f - lo[k]! + 1 + b - a < 2) return null

@@ -141,10 +141,10 @@ export class RangeRunner {
   readonly #samples: Float64Array
   readonly #read: Float64Array
   readonly #sharing: WindowSharing
-  /** Of the current windows of floats: the most samples in one, and the sum of their samples. */
+  /** The number of floats in the largest of the current windows. `#touched` is their sum over all these windows. */
   #largestWindow = 0
   #touched = 0
-  /** The number of series that have used the current windows again, and are not in the statistics yet. */
+  /** The number of series that have reused the current windows (window-sharing.ts), and are not in the statistics. */
   #uncountedSeries = 0
 
   constructor(

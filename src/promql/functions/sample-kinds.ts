@@ -30,7 +30,7 @@ export function removeStale(columns: SampleColumns): number {
   return n
 }
 
-/** Moves the histograms from the columns to a series of their own. Staleness markers at the end are dropped. */
+/** Moves the histograms from the columns to a series of their own, except staleness markers, which are dropped. */
 export function splitHistograms(columns: SampleColumns): HistogramSeries {
   const { times, values, bits, startTimes, histograms, weights } = columns
   const own = histograms!

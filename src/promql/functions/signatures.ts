@@ -14,7 +14,7 @@ type Traits = Readonly<{
   experimental?: true
   /** The result depends on the evaluation time, even if the arguments do not. */
   dependsOnTime?: true
-  /** A number that is known as soon as the times of the query are known. */
+  /** The result is a constant that follows from the query's start, end and step. */
   isOfQuery?: true
   /** Accepts ranges with this modifier. */
   anchored?: true
@@ -28,8 +28,8 @@ type Traits = Readonly<{
   /** Returns samples unchanged, so the metric keeps its name. */
   keepsName?: true
   /**
-   * `stats`: needs only count and sum of histograms, or less. `pass`: needs as much as its caller. Undefined: needs the
-   * buckets.
+   * What the function needs of native histograms. `stats`: at most their count and sum. `pass`: whatever the enclosing
+   * expression needs. Undefined: their buckets.
    */
   histograms?: 'stats' | 'pass'
 }>
@@ -55,8 +55,8 @@ function of(argTypes: readonly ValueType[], returnType: ValueType, traits: Trait
 }
 
 /**
- * Sorted by name. The function itself is in range.ts (`kernels`), instant.ts (`floatFunctions`) or, for all others, in
- * evaluate.ts.
+ * Sorted by name. To find a function's code, begin at range.ts (`kernels`) if it takes a range, and otherwise at
+ * instant.ts (`floatFunction`), ../series-operations.ts or ../evaluate.ts.
  * @see prometheus/promql/parser/functions.go
  */
 const functions: Readonly<Record<string, Row>> = {

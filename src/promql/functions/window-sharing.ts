@@ -3,14 +3,14 @@
 
 /** For fewer steps, finding the windows is as fast as comparing the times. */
 const stepsMin = 4
-/** The same holds for a series with more samples than this for each step. */
+/** Sharing does not pay either for a series with more samples per step than this. */
 const samplesPerStepMax = 16
 /** Bounds the memory that a thread keeps, to half a megabyte. */
 const samplesMax = 1 << 16
 
 /**
- * All range functions of a thread use one copy of the times, so that a small query allocates none. One that was paused
- * finds another owner, and computes its next windows again.
+ * The remembered times. All range functions of a thread share this array, so that a small query allocates none. If
+ * another one has overwritten it during a pause, `owner` differs, and the next windows are computed again.
  */
 const known = { owner: 0, times: new Float64Array(0) }
 let owners = 0
@@ -19,7 +19,7 @@ let owners = 0
 export class WindowSharing {
   readonly #id = ++owners
   readonly #lengthMax: number
-  /** Null if the current windows must not be used again. */
+  /** The number of remembered times; null if the current windows must not be used again. */
   #length: number | null = null
 
   constructor(steps: number) {

@@ -82,8 +82,8 @@ export function extrapolatedGrowth(
 }
 
 /**
- * `extrapolatedGrowth` for a counter without resets, after a series with the same windows. That has left the factors
- * that depend only on times, and NaN for the other windows.
+ * Fast path of `extrapolatedGrowth` for a counter without resets, if the previous series had the same windows. It
+ * reuses `frame.factors`, which has that series' factor for each window, or NaN if the factor depended on its values.
  */
 function growthByFactors(frame: WindowFrame, from: number, to: number, perSecond: boolean): void {
   const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, factors } = frame

@@ -1,5 +1,8 @@
 // deriv, predict_linear, double_exponential_smoothing and integral on floats. Source of the arithmetic: prometheus
 // promql/functions.go.
+//
+// A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples [a, b). Each `rest…`
+// is the compensation of a Kahan–Neumaier sum: the rounding error so far.
 import type { WindowFrame } from './window.ts'
 
 /**
@@ -48,7 +51,7 @@ export function regressionOverTime(frame: WindowFrame, from: number, to: number,
       else restXX += Math.abs(sumXX) >= Math.abs(xx) ? sumXX - next + xx : xx - next + sumXX
       sumXX = next
     }
-    if (first !== first) constant = false // NaN is never equal to itself, only the first sample is not compared
+    if (first !== first) constant = false // a series that begins with NaN is not constant
     let slope = 0
     let intercept = first
     if (constant) {

@@ -6,7 +6,7 @@ export type WeightedResult = 'sum' | 'mean' | 'count'
 
 /**
  * Computes the sum, mean or count of the original samples for steps [from, to).
- *   weights  Float64Array[length]  number of samples that each point stands for
+ * @param weights for each point of the frame, the number of samples that it stands for.
  */
 export function weightedOverTime(
   frame: WindowFrame,

@@ -7,7 +7,7 @@ const shared = { indexes: new Uint32Array(1 << 14), numbers: new Float64Array(1 
 /**
  * Windows over one series, for all window kernels. One object is used for all series.
  *   times   Float64Array[length]  ms, ascending         values  Float64Array[length]  no staleness markers
- *   lo, hi  Uint32Array[steps]    window k has the samples [lo, hi); both never fall
+ *   lo, hi  Uint32Array[steps]    window k has the samples [lo[k], hi[k]); neither decreases with k
  * Kernels write out[base + k] and set present[base + k] = 1 for windows that have a result, and do not change the
  * others.
  */
@@ -44,7 +44,7 @@ export class WindowFrame {
    */
   evalStartMs = 0
   evalStepMs = 0
-  /** Whether times and windows are those of the previous series, and the same kernel has handled that. */
+  /** Whether the previous series had the same times and windows, and went through the same kernel. */
   repeatsWindows = false
   /** A number for each step, which a kernel may keep for series with `repeatsWindows`. */
   factors = new Float64Array(0)

@@ -179,7 +179,7 @@ export function* leafSteps(
     return close()
   }
   if (set.length > (leaf.countsAbove ?? Infinity)) return close()
-  // The last bits of a mean depend on the order of its series, and only that of creation is the same in every range
+  // The last bits of a mean depend on the order of its series. Only their order of creation is the same in every range
   if (set.length > 0 && set.isInCreationOrder !== true && leaf.aggregates.some(({ op }) => op === 'avg'))
     annotations.dependsOnRange(leaf.span)
 
@@ -566,7 +566,7 @@ function keepsRows({ wantsVector, aggregates }: Leaf): boolean {
   return wantsVector || aggregates.some(isRanking)
 }
 
-/** Names of the labels that grouping and annotations need; null: all labels. */
+/** Names of the labels that grouping and annotations need; null if they need all labels. */
 function namesLookedAt({ aggregates }: Leaf): readonly string[] | null {
   if (aggregates.some(({ without }) => without)) return null
   return ['__name__', '__type__', '__unit__', ...aggregates.flatMap(({ grouping }) => grouping)]

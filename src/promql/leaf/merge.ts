@@ -1,4 +1,5 @@
-// Merges the results of a leaf from several sources.
+// Merges the results that several sources, such as shards, have returned for one leaf: a selector with the work that is
+// done for each of its series. Series and groups are put in their order of creation, which is Prometheus' order.
 import { appendAll } from '../../core/base/append-all.ts'
 import { Accumulator, Grouping, type PartialAggregate } from '../aggregation.ts'
 import { Annotations } from '../annotations.ts'
@@ -125,7 +126,7 @@ function creationOrder(
   return times.map((_, i) => i).sort((a, b) => times[a]! - times[b]!)
 }
 
-/** Like `flat`, which takes many times as long for each element. */
+/** Replaces `Array.prototype.flat`, which takes many times as long for each element. */
 function joined<T>(lists: readonly (readonly T[])[]): readonly T[] {
   if (lists.length === 1) return lists[0]!
   const all: T[] = []

@@ -4,8 +4,9 @@ import { absent, rowHasSamples, type Vector } from '../vector.ts'
 import type { LeafResult } from './leaf.ts'
 
 /**
- * Replaces the steps that are marked with 1 in `results` by `others`, which have no other steps of the same series.
- * Returns results of which no two have the same series, as `mergeLeafResults` needs them. Changes its arguments.
+ * Takes the steps that are marked with 1 in `steps` from `others` instead of from `results`. For a series that is in
+ * both, `others` must have only marked steps. Returns results of which no two have the same series, as
+ * `mergeLeafResults` requires. Modifies its arguments.
  */
 export function overlaid(
   results: readonly LeafResult[],

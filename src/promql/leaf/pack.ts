@@ -1,4 +1,5 @@
-// Prepares results of leaves for another thread or node.
+// Prepares the result of a leaf (leaf-result.ts) for another thread or node. Its label sets are packed, so that no
+// string is copied once for each series, and the buffers of its columns are transferred instead of copied.
 import type { Labels } from '../../core/model/labels.ts'
 import { packLabels, unpackLabels, type PackedLabels } from '../../core/model/packed-labels.ts'
 import type { LeafResult } from './leaf.ts'
@@ -18,7 +19,7 @@ export function packLeafResult(result: LeafResult): { message: PackedLeafResult;
   const trimmed = (vector: LeafResult['vector']): LeafResult['vector'] => {
     if (vector === null) return null
     const cells = vector.length * vector.steps
-    // A column with much unused room is cut first
+    // Shorten columns with much unused room, because their whole buffers are sent
     const isLoose = vector.values.length > cells * 2 + 1024
     const { values, presence } = vector
     return without(isLoose ? { ...vector, values: values.slice(0, cells), presence: presence.slice(0, cells) } : vector)

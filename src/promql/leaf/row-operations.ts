@@ -25,7 +25,7 @@ export type RowOperation =
 /** Changes the row that begins at `base`, and returns its new histograms. */
 export type RowChange = (vector: Vector, base: number, histograms: HistogramRow | null) => HistogramRow | null
 
-/** Null where a step has no result. */
+/** Maps a row's float at one step. Returns null if that step has no result. */
 type FloatChange = (value: number, step: number) => number | null
 
 export function removesName(operation: RowOperation): boolean {

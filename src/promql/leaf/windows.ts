@@ -95,7 +95,7 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
   // The series spans the windows between its first and its last sample, with a margin unless it has ended as stale.
   const marginMs = gapIntervals * (length === 1 ? intervalMsDefault : Math.min(distanceAt(1), distanceAt(length - 1)))
   const { steps } = leaf.grid
-  // A selector needs only the newest sample of its window
+  // A range needs samples from its start on. An instant selector needs only the newest sample of its window
   const from =
     leaf.work.kind === 'lookback'
       ? stepsReading(leaf, times[0]!, Infinity)[0]

@@ -71,7 +71,7 @@ export class Lexer {
     return { kind, from: this.#start, to: this.#at, text: this.text.slice(this.#start, this.#at) }
   }
 
-  /** Ends the tokens with an error that begins at `from`. */
+  /** An error token that begins at `from`. It is the last token. */
   #error(message: string, from = this.#start): Token {
     return { kind: 'error', from, to: this.text.length, text: message }
   }
@@ -316,7 +316,7 @@ export class Lexer {
 
   /**
    * Checks the character after an exponent or underscore: it must not be the end or one of `._eE`.
-   * A wrong character is taken for the message.
+   * A wrong character is consumed, so that the error message includes it.
    */
   #digitMayFollow(): boolean {
     const c = this.text[this.#at]

@@ -8,8 +8,9 @@ const simpleEscapes: Readonly<Record<string, string>> = {
 
 /**
  * The value of a string literal that the lexer has accepted, with its quotes: '…' and "…" have escapes, `…` has none.
- * `\xff` and `\377` are bytes, which together may be UTF-8. A byte that is not becomes a lone surrogate, U+DC80…U+DCFF.
- * The value is then not well-formed, so it is refused as a label name or value, and it prints as `\xff` again.
+ * `\xff` and `\377` are bytes, which are decoded as UTF-8. A byte that is no part of a valid character becomes a lone
+ * surrogate, U+DC80…U+DCFF. The value is then not well-formed, so it is refused as a label name or value, and it prints
+ * as `\xff` again.
  * @see prometheus/util/strutil Unquote
  */
 export function unquoteString(literal: string): string {

@@ -3,8 +3,8 @@
 import { quote } from '../../core/model/labels.ts'
 
 /**
- * A token kind: `keyword` words have their own name as kind (`sum`, `by`, `and`), signs are themselves, the rest is
- * listed here. `error` ends the stream; its text is the message.
+ * The kind of a keyword or a sign is its own text, such as `sum`, `by` or `+`. An `error` token ends the stream, and
+ * its text is the message.
  */
 export type TokenKind =
   | 'identifier'
@@ -52,6 +52,7 @@ export const modifierWords = [
   'fill_right',
   'bool',
 ] as const
+/** Prometheus' term for the words that are evaluated before the query runs: in `@ start()`, or in a duration. */
 const preprocessorWords = ['start', 'end', 'step', 'range', 'max_of', 'min_of'] as const
 export type Keyword =
   | (typeof operatorWords)[number]
@@ -61,7 +62,7 @@ export type Keyword =
 
 /**
  * Keywords in lower case. They are recognized in upper case too.
- * The kinds of preprocessors end in `()`, because `end` is used for the end of the text.
+ * The kinds of `preprocessorWords` end in `()`, because the kind `end` already means the end of the text.
  */
 export const keywords: ReadonlyMap<string, Keyword> = new Map<string, Keyword>([
   ...[...operatorWords, ...aggregateWords, ...modifierWords].map((word) => [word, word] as const),

@@ -74,7 +74,7 @@ function parseSum(tokens: TokenStream, above: number): DurationExpr {
   return continueSum(tokens, parseFactor(tokens), above)
 }
 
-/** Takes the following operators that bind closer than `above`. */
+/** Continues an expression with the following operators whose precedence (`levels`) is higher than `above`. */
 function continueSum(tokens: TokenStream, first: DurationExpr, above: number): DurationExpr {
   let left = first
   for (let height = 1; ; height++) {
@@ -97,7 +97,7 @@ function combine(tokens: TokenStream, sign: Token, left: DurationExpr, right: Du
   return { kind: 'binary', span: { from: left.span.from, to: right.span.to }, op, left, right }
 }
 
-/** Parses an operand with its signs, which bind closer than * but less than ^. */
+/** Parses an operand with its signs, whose precedence is higher than that of * but lower than that of ^. */
 function parseFactor(tokens: TokenStream): DurationExpr {
   const first = tokens.peek()
   if (first.kind === '+' || first.kind === '-') {
@@ -149,7 +149,7 @@ function signedLiteral(tokens: TokenStream, sign: Token): Constant {
   return constant(tokens, { from: sign.from, to: span.to }, { from: sign.from, to: sign.to }, seconds, isDuration)
 }
 
-/** A constant. More than Go's time.Duration can hold is a problem. */
+/** A constant. If it exceeds what Go's time.Duration can hold, records a problem at the position `blamed`. */
 function constant(tokens: TokenStream, span: Span, blamed: Span, seconds: number, isDuration: boolean): Constant {
   if (Math.abs(seconds) > durationSecondsMax) {
     tokens.problem(blamed, 'duration out of range')
@@ -162,7 +162,7 @@ const durationSecondsMax = 2 ** 63 / 1e9
 
 /**
  * Seconds as milliseconds. Like Prometheus, cuts off fractions of a millisecond, but not those that are rounding
- * errors. NaN is refused.
+ * errors. NaN gives 0.
  */
 function wholeMs(seconds: number): number {
   const size = Math.abs(seconds)

@@ -23,7 +23,7 @@ export function deleteMatchers(expr: Expr, label: string): Expr {
   }))
 }
 
-/** Copies the tree with every selector replaced. Parts without selectors are shared. */
+/** Copies the tree with every selector replaced. */
 function mapSelectors(expr: Expr, change: (selector: VectorSelector) => VectorSelector): Expr {
   switch (expr.kind) {
     case 'number':

@@ -1,8 +1,14 @@
 // The grammar of expressions: binary operators by precedence, signs, modifiers, calls, aggregations, literals.
 //
-//   or < and unless < == != < <= > >= </ >/ < + - < * / % atan2 bitand bitor bitxor < ^ (from the right)
-//   < what follows an expression: [ ] offset @ anchored smoothed
-//   A sign binds like *, so that -2^2 is -(2^2).
+// Precedence, from lowest to highest:
+//
+//   or
+//   and unless
+//   == != < <= > >= </ >/
+//   + -
+//   * / % atan2 bitand bitor bitxor     and a sign, so that -2^2 is -(2^2)
+//   ^                                   right-associative
+//   [ ] offset @ anchored smoothed      which follow an expression
 
 import { quote } from '../../core/model/labels.ts'
 import type { Aggregate, AggregateOp, Binary, BinaryOp, Call, Expr, PromqlFeatures, VectorMatching } from '../ast.ts'
@@ -27,7 +33,7 @@ const experimentalAggregates: ReadonlySet<string> = new Set(['limitk', 'limit_ra
 export class ExprParser {
   readonly #tokens: TokenStream
   readonly #features: PromqlFeatures
-  /** Number of aggregations around the current position. Error messages name the innermost one. */
+  /** Number of aggregations around the current position. Inside one, error messages say "in aggregation". */
   #aggregations = 0
 
   constructor(tokens: TokenStream, features: PromqlFeatures) {
@@ -35,7 +41,7 @@ export class ExprParser {
     this.#features = features
   }
 
-  /** Parses an expression with operators that bind closer than `above`; 0: all operators. */
+  /** Parses an expression whose operators have a higher precedence (`levels`) than `above`. 0 allows all operators. */
   parse(above = 0): Expr {
     let left = this.#operand()
     for (let height = 1; ; height++) {
@@ -217,7 +223,8 @@ export class ExprParser {
       const counts = `expected ${wanted}, got ${args.length}`
       tokens.problem(span, `wrong number of arguments for aggregate expression provided, ${counts}`)
     }
-    const expr = args[wanted - 1] ?? { kind: 'number', span, value: NaN, isDuration: false } // the problem has been recorded
+    // If the argument is missing, a problem has been recorded above, and any placeholder will do
+    const expr = args[wanted - 1] ?? { kind: 'number', span, value: NaN, isDuration: false }
     const param = wanted === 2 ? (args[0] ?? expr) : null
     const node: Aggregate = {
       kind: 'aggregate',

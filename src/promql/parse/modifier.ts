@@ -26,7 +26,7 @@ function rangeProblem(expr: Expr): string | null {
   return expr.at === null ? null : 'no @ modifiers allowed before range'
 }
 
-/** Replaces an expression that cannot have a range. The problem has been recorded. */
+/** A placeholder for an expression that cannot have a range. The caller has recorded that problem. */
 function nothing(span: Span): VectorSelector {
   return { kind: 'selector', span, name: '', matchers: [], offset: null, at: null, anchored: false, smoothed: false }
 }

@@ -10,14 +10,14 @@ import { Lexer } from '../lex/lex.ts'
 /** Ends the parsing after a problem has been recorded. parse.ts catches this error. */
 export class ParseAbort extends Error {}
 
-/** A token's part of the syntax tree, and of the plan or the JSON that is made of the tree. */
+/** The estimated memory for each token: in the syntax tree, and in the plan or the JSON that is made of the tree. */
 const tokenBytes = 600
 
 export class TokenStream {
   readonly problems: Problem[] = []
   /** For error messages about a duration: where it is, and what was expected. */
   durationContext: readonly [context: string, expected: string] = ['', '']
-  /** The regular expressions so far. */
+  /** The regular expressions that have been parsed so far. A repeated one counts for less memory (selector.ts). */
   readonly patterns = new Set<string>()
   readonly #lexer: Lexer
   #ahead: Token | null = null
@@ -82,8 +82,8 @@ export class TokenStream {
   }
 
   /**
-   * Ends the parsing if the tree is too high. A chain calls this for each operator, so that the rest of a long one is
-   * not read.
+   * Ends the parsing if the tree is too high. It is called for each operator of a chain such as `a + b + c`, so that
+   * the rest of an overlong chain is not read.
    */
   checkHeight(height: number, span: Span): void {
     if (height <= limits.queryHeightMax) return

@@ -1,7 +1,9 @@
-// Finds the nodes above a leaf that shards can evaluate, each for its own series. The plan stays as it is, because
-// whether they do is decided while the query runs (../leaf-schedule.ts).
+// Finds the chain of each leaf: the nodes above it that every shard can evaluate for its own series. The plan stays as
+// it is, because ../leaf-schedule.ts decides only while the query runs whether the shards do so. For example:
 //
-//   sum by (node) (label_replace(x, …) * on (pod) group_left (node) y)   →  leaf x, links [label_replace, * with operand y], sum by (node)
+//   sum by (node) (label_replace(x, …) * on (pod) group_left (node) y)
+//
+// has a chain with the `base` x, the `links` [label_replace, * with the operand y], and the `top` sum by (node).
 import { onlyLabels, type Labels } from '../../core/model/labels.ts'
 import type { Leaf, LeafAggregate } from '../leaf/leaf.ts'
 import { changesMetric, isSetOperator } from '../operators.ts'
@@ -13,7 +15,7 @@ export type Chain = Readonly<{
   base: Node
   /** From the leaf upwards. */
   links: readonly Link[]
-  /** The aggregation of the last link, if it can be divided. */
+  /** The aggregation above the last link, if each shard can compute a part of it; otherwise null. */
   top: Readonly<{ node: Node; aggregate: LeafAggregate }> | null
 }>
 export type Link = Readonly<{
@@ -47,7 +49,7 @@ export function isJoin({ operands }: Link): boolean {
   return operands.some((operand) => operand?.type === 'vector')
 }
 
-/** Of the series on the small side of a join, the labels that the join looks at. */
+/** Reduces the label sets of the operand that is sent to the shards to the labels that the join uses. */
 export function joinedLabels({ operation }: Link, all: Labels[]): Labels[] {
   if (operation.kind !== 'binary' || operation.matching?.on !== true) return all
   const names = new Set([...operation.matching.labels, ...operation.matching.include])
@@ -90,7 +92,7 @@ function chainFrom(base: Node, { sameName, features }: Leaf, onlyParentOf: (node
   return { base, links, top: null }
 }
 
-/** The operand whose series can be handled separately if all other operands are complete; null if there is none. */
+/** The operand whose series may stay divided among shards, if each shard gets the whole other operand; or null. */
 function dividedOperand(node: Node): Node | null {
   if (node.kind !== 'binary') return childrenOf(node)[0]!
   const { op, left, right, matching } = node

@@ -50,12 +50,16 @@ export class PlanGraph {
     } else {
       const planned = this.#leaves[index]!
       const selectors = planned.leaf.selectors + leaf.selectors
-      planned.leaf = { ...planned.leaf, span: leaf.span, work: leaf.work, operations: leaf.operations ?? [], selectors } // the last position in the query counts
+      // Take the positions from the later selector, because annotations point to the last occurrence in the query
+      planned.leaf = { ...planned.leaf, span: leaf.span, work: leaf.work, operations: leaf.operations ?? [], selectors }
     }
     return this.node(leaf.grid, type, { kind: 'leaf', leaf: index, part: -1 }, `${index} -1`)
   }
 
-  /** Lets the leaf do an aggregation that can be divided. */
+  /**
+   * Moves an aggregation into the leaf below it, so that each shard aggregates its own series. Returns the node for the
+   * result; null if the aggregation must stay a node of its own.
+   */
   foldAggregate(body: NodeBody & { kind: 'aggregate' }): Node | null {
     const { of } = body
     let source = of

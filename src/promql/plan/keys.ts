@@ -18,7 +18,7 @@ export function leafKey(leaf: Leaf, params: readonly Node[]): string {
   return operations.length === 0 ? key : key + operationsKey(operations)
 }
 
-/** Fill values and numbers may be NaN or infinite, which JSON cannot express. */
+/** A replacer for `JSON.stringify`. Fill values and numbers may be NaN or infinite, which JSON would turn into null. */
 export function nonFinite(_name: string, value: unknown): unknown {
   return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
 }

@@ -20,8 +20,8 @@ export function leafAggregateOf(
     k = param.value
   } else if (!dividedOps.has(op)) return null
 
-  // A leaf still has the names that are removed later, so it would group by them. A selector removes none, and
-  // `count by (__name__)` is often asked of all series
+  // A leaf must not group by metric names, because its series still have the names that a function removes later. The
+  // exception is `count by (__name__)` of a plain selector, which removes no name, and often runs over all series
   const countsByName = isOfSelector && op === 'count'
   if (grouping.some(isMetadataLabel) && !countsByName) return null
   return { op: op as LeafAggregate['op'], grouping, without, k, exprSpan: spans.list[1]!, span: spans.list[0]! }

@@ -15,7 +15,7 @@ export type NarrowableLeaf = Readonly<{
   matching: VectorMatching
   /** Whether two series of the other side with the same signature are an error. */
   needsUniqueOther: boolean
-  /** The labels of `on` that the leaf's result has as they are stored. */
+  /** The labels of `on` by which the selector may be narrowed: those that no aggregation in the leaf removes. */
   names: readonly string[]
 }>
 
@@ -24,7 +24,7 @@ export function narrowableLeaves(plan: Plan): Map<number, NarrowableLeaf> {
   const found = new Map<number, NarrowableLeaf>()
   // With several stages, the order of leaves is fixed by their scalar arguments
   if (plan.leaves.length < 2 || plan.stages.length > 1) return found
-  // These make further series, or annotations that depend on each series
+  // These features add series, or give annotations that depend on each series
   const { nativeAsClassic, typeAndUnitLabels, useStartTimestamps } = plan.features
   if (nativeAsClassic === true || typeAndUnitLabels || useStartTimestamps) return found
 
@@ -72,7 +72,7 @@ function joinOf(node: Node, operand: Node): Omit<NarrowableLeaf, 'names'> | null
 function isSilent({ leaf, params }: PlannedLeaf): boolean {
   const { sameName, work, operations = [], matchers } = leaf
   if (!sameName || work.kind === 'raw') return false
-  // Trimming a float has an info
+  // The trim operators give an info for floats
   if (operations.some((one) => one.kind === 'operator' && (one.op === '</' || one.op === '>/'))) return false
   if (work.kind === 'lookback') return work.mode === 'value' || work.mode === 'time'
 

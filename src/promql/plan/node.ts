@@ -27,7 +27,7 @@ export type NodeBody =
       /** The distance between windows; 0 with `@`. */
       stepMs: number
       offsetMs: number
-      /** The slices into which its result is divided; null: none. */
+      /** The slices of time into which its result is divided (slicing.ts); null if it is not divided. */
       slices: readonly Grid[] | null
       spans: Spans
     }>
