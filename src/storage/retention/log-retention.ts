@@ -5,7 +5,11 @@
 //   checkpoints  ──●────●────●────●────●────●────●────●────●──▶ now
 //   a backlog      └ free room only ┘└── may displace blocks ──┘
 //
-// Time passes by the clock or by the samples, whichever is faster: a sender that catches up writes days in minutes.
+// A backlog is the part of the log that remote write has yet to send. Its last three hours may displace blocks within
+// the size limit, and older parts stay only while there is room.
+//
+// Time is measured by the clock or by the samples, whichever is faster: a sender that catches up writes days in
+// minutes.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { ShardId } from '../../core/model/ids.ts'
@@ -60,9 +64,9 @@ type Moment = Readonly<{ clockMs: number; sampleMs: number }>
 const intervalMsMax = 30 * 60_000
 /** A backlog of so many intervals may displace blocks: three hours, about as much as the log of a Prometheus has. */
 const protectedIntervals = 6
-/** During a backlog, checkpoints are this part of the limit apart, which bounds the number of files. */
+/** During a backlog, checkpoints are this share of the size limit apart, which bounds the number of files. */
 const backlogStep = 0.01
-/** Keeps a backlog divisible for a limit that is set or lowered during the outage. */
+/** Caps that distance, so that a backlog can be dropped in parts if a limit is set or lowered during the outage. */
 const backlogStepBytesMax = 4 << 20
 /** A larger log gets a checkpoint right after a start, so that frequent restarts cannot put it off. */
 const bytesAtStartMax = 1 << 20
@@ -123,7 +127,8 @@ export class LogRetention {
 
   /**
    * Lets shards release all their present records. A shard needs the log after the older of its two snapshots, and only
-   * a new record gives it a new snapshot. So it gets an empty one. Returns whether all snapshots were written.
+   * a new record gives it a new snapshot. So each shard gets an empty record between two saves. Returns whether all
+   * snapshots were written.
    */
   async #renewSnapshots(shards: readonly ShardId[]): Promise<boolean> {
     const { log, workers, appender } = this.#deps

@@ -31,7 +31,7 @@ import type { LocalBlock } from '../bucket/coverage.ts'
 /** Uploads of blocks to a bucket, which retention must wait for. */
 export interface Shipping {
   /**
-   * Gets the time up to which all shards have completed their windows. Null in a hive, where no node sees all shards.
+   * Called with the time up to which all shards have cut their windows. Null in a hive, where no node sees all shards.
    */
   readonly onCut: ((untilMs: number) => void) | null
   isDown(): boolean
@@ -39,7 +39,7 @@ export interface Shipping {
   list(): Promise<unknown>
   /** The disk space that uploads can use. */
   freeBytes(): number
-  /** Those of the storage's blocks whose samples are all in the bucket, according to its last list. */
+  /** Filters the storage's blocks for those whose samples are all in the bucket, according to its last list. */
   uploaded<Block extends LocalBlock & Pick<BlockMeta, 'shard'>>(blocks: readonly Block[]): Block[]
   /**
    * The bucket's blocks of an uploaded block's time, if they have passed a recent check. Otherwise null, and the check
@@ -66,7 +66,7 @@ export interface RetentionInHive {
   readonly isClockDoubted: boolean
   /** Whether foreign blocks are divided into shards, and then removed. */
   readonly importsBlocks: boolean
-  /** The time from which all nodes with the same size limit have enough disk space for blocks. */
+  /** The start of the history for which all nodes with the same size limit have enough disk space. */
   readonly horizon: Readonly<{ fromMs(limit: string): number; publish(limit: string, fromMs: number): void }>
   /** Whether this node is the leader of a shard, which triggers work that must be done once. */
   isLeader(shard: ShardId): boolean
@@ -283,7 +283,7 @@ export class Maintenance {
     this.#blocks = blocks
     const uploaded =
       shipping === null ? [] : await this.#checked(shipping, new Set([...wanted.beyondTime, ...wanted.beyondSize]))
-    // The checks run during the notice
+    // Begins the checks of the bucket's blocks, which run between the announcement of a removal and the removal
     const copies = new Map(uploaded.map((meta) => [meta.ulid, shipping!.copiesOf(meta)]))
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, uploaded, shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
@@ -305,7 +305,8 @@ export class Maintenance {
       plan.roomFromMs,
       largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))),
     )
-    // With a bucket, samples beyond the retention are still needed
+    // Recorded losses end when their time has expired. With a bucket, samples beyond the retention are still needed, so
+    // only the losses of removed blocks end
     const ended =
       shipping === null
         ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs)
@@ -339,9 +340,9 @@ export class Maintenance {
   }
 
   /**
-   * Warns if the size limit has removed samples before their time. Beside a size limit, the time has no default, so
-   * somebody has asked for it.
-   * @param untilMs the end of the samples that it has just removed; -Infinity if there were none.
+   * Warns if the size limit has removed samples before their time. With a size limit, the retention time has no
+   * default, so the operator has explicitly asked for that time.
+   * @param untilMs the end of the samples that the limit has just removed; -Infinity if there were none.
    */
   #reportShortening(untilMs: number, { retentionMs, maxBytes, nowMs }: RetentionLimits): void {
     const isEarly = (endMs: number): boolean => retentionMs > 0 && nowMs - endMs < retentionMs
@@ -364,7 +365,7 @@ export class Maintenance {
     })
   }
 
-  /** Those of the expired blocks that a new list of the bucket shows to be there. */
+  /** Lists the bucket again, and returns the expired blocks whose samples it has. */
   async #checked(shipping: Shipping, expired: ReadonlySet<string>): Promise<BlockMeta[]> {
     const uploaded = (): BlockMeta[] =>
       shipping.uploaded(this.#blocks.map(({ meta }) => meta)).filter(({ ulid }) => expired.has(ulid))

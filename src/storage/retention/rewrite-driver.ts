@@ -1,6 +1,7 @@
 // Makes the storage workers rewrite blocks: to dense ones (dense-conversion.ts), and without the samples that retention
 // rules no longer keep (rules/block-expiry.ts). Each of these plans chooses its blocks, and the two take turns. Only
-// one block of the node is rewritten at a time, which bounds the memory, disk space and CPU that it takes.
+// one block of the node is rewritten at a time, which bounds the memory, disk space and CPU that it takes. A hold is a
+// reason why a block cannot be rewritten now, such as a lack of disk space.
 //
 //   pending ─▶ no hold of the plan or the worker ─▶ the plan permits it ─▶ the worker writes, compares and replaces it
 import { messageOf } from '../../core/base/errors.ts'
@@ -21,6 +22,7 @@ export interface RewritePlan {
   holdOf(meta: BlockMeta): RewriteHold | null
   /** Called last before each rewrite, to do what must precede it. Returns a hold if that is not possible. */
   permit(): Promise<RewriteHold | null>
+  /** Called after each attempt of a worker, whatever its outcome. */
   ended(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> | void
 }
 

@@ -1,10 +1,13 @@
 // Retention waits for uploads, and uploads need disk space. A disk that filled up during an outage of the bucket would
-// therefore stay full, so appends are refused a little earlier. A reserved file would not do: senders with a backlog
-// take its space once it is released.
+// therefore stay full, so appends are refused a little earlier. Reserving the space with a file would not work: senders
+// with a backlog would take it as soon as the file is removed.
 import { largest } from '../../core/base/extremes.ts'
 import { isDense, type BlockMeta } from '../tsdb/block/meta.ts'
 
-/** An upload writes its window up to three times, and the heads still write their blocks and snapshots. */
+/**
+ * The room is the size of this many windows. An upload writes its window up to three times, and the heads still write
+ * their blocks and snapshots.
+ */
 const windows = 6
 /** The blocks say little about a storage that is new, or has just grown. */
 const roomBytesMin = 64 << 20

@@ -1,5 +1,6 @@
-// The delay of blocks that have arrived by a join, backfill, import or restore. The storage workers record them
-// (../../shards/worker/block-arrivals.ts). This tells them how much of the delay has passed, and keeps the status.
+// Retention rules leave blocks that have arrived by a join, backfill, import or restore alone for the rules' delay. The
+// storage workers record these arrivals (../../shards/worker/block-arrivals.ts). This class sends the workers the time
+// that has passed, and keeps the status.
 import type { RetentionArrival } from '../../../../protocols/http/retention-rules.ts'
 import { sha256Hex } from '../../../core/base/digests.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
@@ -14,7 +15,7 @@ export type ArrivalDelayDependencies = Readonly<{
 }>
 
 const digestLength = 16
-/** In the status, arrivals whose delays end within this time are one, as those of different shards usually are. */
+/** In the status, arrivals are merged if their delays end within this time, as those of different shards do. */
 const sameEndMs = 3_600_000
 
 export class ArrivalDelay {
@@ -33,7 +34,7 @@ export class ArrivalDelay {
     this.#passedMs += passedMs
   }
 
-  /** @param announced the rules of which the notice has told; null while the delay pauses. */
+  /** @param announced the rules that the operator has been warned of; null while the delay pauses. */
   async run(announced: RetentionRules | null): Promise<void> {
     const announcement = announced && {
       rules: digestOf(announced),

@@ -120,7 +120,7 @@ export class BlockExpiry implements RewritePlan {
     const { disk, options, logger } = this.#deps
     const named = options.blocks.uploadsFile ?? ''
     const path = named === '' ? `${options.dataDirectory}/thanos.shipper.json` : named
-    // The other signs of a sidecar may be a coincidence. One that has ever run has written its file
+    // Other signs of a sidecar may be a coincidence, so its file must exist too. A sidecar that has run has written it
     if (named === '' && (options.sidecarSign === undefined || !disk.exists(path)))
       return ({ ulid }) => this.#uncopied.has(ulid)
 
@@ -134,8 +134,8 @@ export class BlockExpiry implements RewritePlan {
   }
 
   /**
-   * If this storage once had a bucket, it has records of which blocks equal that. With the bucket back, queries would
-   * trust them, and skip it for series that only it still has.
+   * Removes the records of which local blocks have the same samples as a bucket that this storage once used. If the
+   * bucket were attached again, queries would trust them, and miss the series that the rules have removed locally.
    */
   #forgetBucket(): void {
     const { disk, options } = this.#deps

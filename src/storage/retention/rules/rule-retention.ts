@@ -28,7 +28,7 @@ export interface RuleAgreement {
   obstacle(): string | null
   /** Whether their delay has passed on another live member. */
   isInForce(): boolean
-  /** Whether all other members have returned to them too, or have them in force. */
+  /** Whether all other members have also cancelled a change and returned to these rules, or have them in force. */
   isCancelled(): boolean
   /** The names of the other members whose file differs from their rules. */
   pausingNodes(): string[]
@@ -42,7 +42,7 @@ export type RuleSettings = Readonly<{
   retentionRules?: (RetentionRules & Readonly<{ file: string }>) | undefined
 }>
 
-/** What a run of the general retention has found. */
+/** The result of a run of the general retention: the limits of time and size that apply to all series. */
 export type RetentionRound = Readonly<{
   /** The time from which retention counts back; -Infinity without blocks. */
   newestMs: number
@@ -80,7 +80,7 @@ export class RuleRetention {
   /** What the workers have been sent, as JSON. */
   #sent: string
 
-  /** @param settings those with which the workers were started. */
+  /** @param settings the settings with which the workers were started. */
   constructor(deps: RuleRetentionDependencies, settings: RuleSettings) {
     this.#deps = deps
     this.#settings = settings
@@ -91,7 +91,7 @@ export class RuleRetention {
     this.#adopt()
   }
 
-  /** Null without the flag. It has no warnings, because these need more than the storage. */
+  /** Null without --storage.retention.file. It has no warnings, because the storage alone cannot compute these. */
   status(): Omit<RetentionRulesStatus, 'warnings'> | null {
     const { retentionRules } = this.#settings
     if (retentionRules === undefined) return null
@@ -215,7 +215,8 @@ export class RuleRetention {
   }
 
   /**
-   * An operator who has deleted or corrected the file wants no removal, even if the reload has failed or is forgotten.
+   * How the file differs from the loaded rules; null if it does not. An operator who has deleted or corrected the file
+   * wants no removal, even if the reload has failed or was forgotten.
    */
   #ownFileProblem(): string | null {
     const { readRules } = this.#deps

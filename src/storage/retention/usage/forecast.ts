@@ -1,7 +1,7 @@
 // Predicts how the blocks grow, and which limit they reach first. Each group of series has its own growth (growth.ts)
 // and its own lifetime (lifetimes.ts).
 //
-// Blocks go whole, so both the space and the history swing. A disk must have room for the peaks of the space, and a
+// Blocks are removed whole, so space and history oscillate. A disk must have room for the peaks of the space, and a
 // user can rely only on the troughs of the history:
 //
 //   space under a time limit     /|/|/|/|   time + one block        history under a size limit   /|/|/|   what fits
@@ -35,7 +35,7 @@ export type ForecastFacts = Readonly<{
 const dayMs = 86_400_000
 /** Later times are all reported as this one. */
 const horizonMs = 1000 * 365 * dayMs
-/** The head has up to one and a half of the shortest blocks, and the log a third of one. */
+/** The time that the head and the log hold at most, as multiples of the shortest block's length. */
 const inHeadBlocks = 1.5
 const inLogBlocks = 1 / 3
 const logBytesPerSample = 4
@@ -92,7 +92,7 @@ export function neededBytesByGroup(facts: ForecastFacts): number[] {
 
 const roundedOrNull = (value: number): number | null => (Number.isFinite(value) ? Math.round(value) : null)
 
-/** The stored samples of one group that go together. */
+/** The stored samples of one group that expire together. */
 type Piece = { readonly lifetime: Lifetime; readonly isDense: boolean; startMs: number; endMs: number; bytes: number }
 
 class DiskModel {

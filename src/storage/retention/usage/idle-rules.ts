@@ -35,7 +35,11 @@ export async function idleRuleWarnings(
   return warnings
 }
 
-/** Old blocks keep such a rule from being idle for as long as its time. @param stored grouped by these rules. */
+/**
+ * Warns of long rules whose series get no new samples. `idleRuleWarnings` misses them, because old blocks still have
+ * their series for the rule's whole time.
+ * @param stored grouped by these rules.
+ */
 export async function silentRuleWarnings(
   rules: readonly RetentionRule[],
   { stored, nowMs }: Readonly<{ stored: StoredGroups; nowMs: number }>,

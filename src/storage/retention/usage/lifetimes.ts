@@ -46,7 +46,7 @@ export function lifetimesOf(policy: RetentionPolicy): Lifetime[] {
   return [...ofRules, { ...general, key: rules.length }]
 }
 
-/** The length of the blocks of an age. They are no longer than the steps of the rules that have yet to pass them. */
+/** The length of blocks of this age. They are merged only up to the step of each rule that has yet to expire them. */
 export function blockLengthAt(lifetimes: readonly Lifetime[], ageMs: number): number {
   const pending = lifetimes.filter(({ isByRule, timeMs, stepMs }) => !isByRule || ageMs <= timeMs + stepMs)
   return smallest(pending.map(({ stepMs }) => stepMs))

@@ -1,4 +1,4 @@
-// Says of each retention rule what it matches on this disk, and what it will remove next.
+// Shows for each retention rule what it matches on this disk, and what it will remove next.
 import type { RulePreview, RuleRemoval } from '../../../../protocols/http/retention-preview.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { emptyHeadPart } from '../../tsdb/sampling/head-groups.ts'
@@ -28,7 +28,7 @@ export function previewRules(facts: ForecastFacts): RulePreview[] {
 
 const finiteOrNull = (value: number): number | null => (Number.isFinite(value) ? value : null)
 
-/** The first moment at which the group loses samples, with all that go then. Assumes that new samples keep coming. */
+/** When the group first loses samples, and how many series and bytes go then. Assumes that new samples keep coming. */
 function nextRemoval({ stored, policy, nowMs }: ForecastFacts, lifetime: Lifetime): RuleRemoval | null {
   const { key, timeMs, fromMs, isByRule, stepMs } = lifetime
   const total = stored.totals.get(key)

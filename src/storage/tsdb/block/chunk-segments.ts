@@ -87,7 +87,7 @@ export class ChunkSegmentsWriter {
     this.#segment++
     const file = new FileWriter(this.#disk, `${this.#directory}/${segmentName(this.#segment)}`)
     file.u32(segmentMagic)
-    file.u32(1 << 24)
+    file.u32(1 << 24) // version 1, and three bytes of padding
     this.#file = file
     return file
   }
@@ -174,7 +174,7 @@ export class ChunkSegmentsReader {
       throw corrupt(`${this.#directory}/${segmentName(segment)}`, offset, 'the segment is missing')
     if (!this.#checked[segment]) this.#checkHeader(file, segment)
     const aheadBytes = Math.min(bufferBytes, Math.max(0, lastRef - ref) + readBytesMin)
-    // The smallest chunk is longer than the longest length
+    // Even the smallest chunk has more than `lengthBytesMax` bytes, so this stays within an intact file
     this.#need(file, offset, lengthBytesMax, aheadBytes)
     let length = 0
     let lengthBytes = 0

@@ -97,7 +97,8 @@ export function deleteBlock(disk: Disk, directory: string, ulid: string): void {
 }
 
 /**
- * Whether a block cannot be opened. Damage within its chunks is only found when they are read. Throws in a shortage.
+ * Whether a block cannot be opened. Damage within its chunks is only found when they are read. Throws if the system
+ * lacks resources, such as file descriptors.
  */
 export function isDamaged(disk: Disk, path: string): boolean {
   return ifUsable(() => BlockReader.open(disk, new PageCache(0), path).close()) === null

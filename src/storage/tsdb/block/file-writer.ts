@@ -94,6 +94,7 @@ export class FileWriter {
   /** Makes everything durable and closes the file. */
   *finish(): Steps {
     this.flush()
+    // The caller may run the asynchronous sync, and then passes in true. Otherwise the file is synced here
     const waited = yield () => this.#file.sync()
     if (waited !== true) this.#file.syncNow()
     this.#file.close()

@@ -1,6 +1,6 @@
-// Prepares blocks for a storage that may divide the series differently: a block without a shard is read by all shards.
-// They are also renamed, because all servers name their blocks after their windows, so that storage may have or get
-// other blocks of the same names.
+// Makes blocks foreign: removes their shard from meta.json, so that all shards read them. That prepares them for a
+// storage that may divide the series differently. The blocks are also renamed: all servers name their blocks after
+// their time windows, so the other storage may have or get different blocks with the same names.
 import type { Steps } from '../../../core/base/steps.ts'
 import { hashBytes } from '../../../core/model/label-bytes.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -13,8 +13,9 @@ import { derivedUlid } from './ulid.ts'
 const sampledBytes = 64 << 10
 
 /**
- * Converts a snapshot of `dataDirectory`. Blocks that are foreign there keep their names, unlike one with the heads of
- * several shards. Each block takes several syncs, and is a step of its own.
+ * Converts a snapshot of `dataDirectory`. Blocks that are already foreign there keep their names. A block that the
+ * snapshot has made of the heads of several shards has no shard either, but is renamed. Each block takes several syncs,
+ * and is a step of its own.
  */
 export function* makeForeign(disk: Disk, snapshot: string, dataDirectory: string, salt?: () => string): Steps {
   // Listed before the first pause, because an import may end and remove its block

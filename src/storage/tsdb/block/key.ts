@@ -1,6 +1,6 @@
 // The key by which imports and the list of restored blocks identify a block. The sources would not do, because all
-// parts of a split block have the same. Nor would the name alone, because all servers name their blocks after their
-// windows.
+// parts of a split block have the same ones. Nor would the name alone, because all servers name their blocks after
+// their windows.
 import type { BlockMeta } from './meta.ts'
 import { ulidFrom } from './ulid.ts'
 

@@ -81,7 +81,8 @@ export function mergedFormat(blocks: readonly Readonly<{ meta: BlockMeta }>[]): 
 }
 
 /**
- * Whether a node of this hive finds a block of a shard that is not one of the hive's. Always false on a single server.
+ * Whether a block was written by a shard of another storage than this hive. Always false on a single server, where
+ * `hive` is undefined.
  */
 export function isOfOtherStorage({ shard }: BlockMeta, hive: string | undefined): boolean {
   return hive !== undefined && shard !== null && shard.hive !== hive
@@ -116,7 +117,7 @@ export function isOfLateRecords(meta: BlockMeta): boolean {
   return meta.compaction.hints.includes(blockHints.outOfOrder) && arrivalOf(meta) !== beforeAllPlaces
 }
 
-/** The place of a block's oldest late samples in the log; '' if the block has all samples of its time. */
+/** A sort key: the log offset in the name of the oldest late source; '' if the block has all samples of its time. */
 function arrivalOf(meta: BlockMeta): string {
   if (!isPartOfWindow(meta)) return ''
   // The name of a compacted block says nothing about the log, but those of its sources do

@@ -3,14 +3,14 @@
 // blocks in turn, and the chunks of the next series usually follow those of the last one.
 import { lookAheadBytes } from '../chunks/xor.ts'
 
-/** The size up to which a buffer grows. Only a single chunk may be larger, and has its memory until the next read. */
+/** The size up to which a buffer grows. It exceeds this only for one larger chunk, until the next read. */
 export const bufferBytes = 64 << 10
 
 type File = Readonly<{ readInto(into: Uint8Array, offset: number): void }>
 
 /**
- * Holds the bytes [start, end) of a file at the beginning of `bytes`. They are followed by at least `lookAheadBytes`
- * others.
+ * Holds the bytes [start, end) of a file at the beginning of `bytes`. At least `lookAheadBytes` of padding follow,
+ * which the XOR decoder may read.
  */
 export class ReadBuffer {
   file: File | null = null

@@ -40,8 +40,8 @@ export function ulidFrom(timeMs: number, identity: string): string {
 }
 
 /**
- * The name of a block that a shard cuts from its head. @param kind distinguishes blocks that may be cut from the same
- * window: samples in order, stale series.
+ * The name of a block that a shard cuts from its head.
+ * @param kind distinguishes blocks that may be cut from the same window: samples in order, stale series.
  * @param sequence how often a block of this kind has been cut.
  */
 export function blockUlid(
@@ -71,12 +71,12 @@ export function derivedUlid(ulid: string, identity: string): string {
   return ulid.slice(0, 20) + ulidFrom(0, `${ulid} ${identity}`).slice(20)
 }
 
-/** The part of the name of a block with late samples that follows the order of the log. */
+/** The ten letters with the log offset in a name from `lateBlockUlid`. They sort like the offsets. */
 export function logPlaceOf(lateUlid: string): string {
   return lateUlid.slice(10, 20)
 }
 
-/** The `logPlaceOf` imported and repaired blocks, which are not from the log. */
+/** What `logPlaceOf` returns for imported and repaired blocks, which are not from the log. */
 export const beforeAllPlaces = letters(0, 10)
 
 /** Comes after every `logPlaceOf`. */

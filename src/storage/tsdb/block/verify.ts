@@ -39,7 +39,7 @@ export function* verifyBlock(disk: Disk, path: string): Steps {
   }
 }
 
-/** Runs `verifyBlock` without pauses. Throws only in a shortage. */
+/** Runs `verifyBlock` without pauses. Throws only if the system lacks resources, such as file descriptors. */
 export function isIntactBlock(disk: Disk, path: string): boolean {
   return ifUsable(() => finishSteps(verifyBlock(disk, path))) !== null
 }

@@ -123,7 +123,7 @@ export class BlockWriter {
     try {
       this.#disk.syncDirectory(this.#parent)
     } catch (thrown) {
-      // The caller takes the block as not written, and would apply no deletions to it
+      // Undo the rename. The caller takes the block as not written, and would apply no deletions to it
       this.#disk.rename(place, this.#directory)
       throw thrown
     }

@@ -42,7 +42,7 @@ export function decodeChunk(
   endMs: number,
   into: SampleColumns,
 ): void {
-  // sets the length of `into` last, so an error changes nothing
+  // `decodeXor` sets the length of `into` last, so an error changes nothing
   if (encoding === chunkEncoding.xor) return decodeXor(chunk, startMs, endMs, into)
   const lengthBefore = into.length
   try {

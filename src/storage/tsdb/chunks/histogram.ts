@@ -76,7 +76,7 @@ export function resetHint(header: ResetHeader, index: number): CounterReset {
 const reader = new BitReader()
 const starts = new StartTimes()
 const sum = new XorValues(1, 'reader')
-/** For one call of the decoder or the encoder, unless that needs more. */
+/** Reused by each call of the decoder or the encoder. A histogram with more buckets gets an array of its own. */
 const scratch = new Float64Array(1024)
 
 /**
@@ -170,7 +170,7 @@ export class HistogramSamples {
   /** The numbers of the newest sample that is not stale. The array may be longer. */
   last = new Float64Array(0)
   /**
-   * How they changed with that sample. For a bucket, this is the change of its difference from the bucket before it.
+   * How `last` changed with that sample. For a bucket, this is the change of its difference from the bucket before it.
    */
   #deltas = new Float64Array(0)
   readonly #sum = new XorValues(1, 'writer')
@@ -307,8 +307,9 @@ export class HistogramSamples {
 }
 
 /**
- * Reads the runs of the last buckets and their deltas, and writes those of the next sample in the same pass. Leaves the
- * numbers for the chunk in `scratch`. False if a bucket has shrunk, or a run needs another width.
+ * Reads the packed buckets of the previous sample and their deltas (two runs, see packed-numbers.ts), and packs those
+ * of the new sample in the same pass. Leaves the numbers to write to the chunk in `scratch`. False if a bucket has
+ * shrunk, or a run needs another width.
  */
 function repackGrown(from: PackedNumbers, into: PackedNumbers, buckets: Float64Array): boolean {
   const length = buckets.length | 0

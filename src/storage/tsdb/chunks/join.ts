@@ -15,10 +15,11 @@ export type FloatEncoding = 'xor' | 'xor2'
  * To find one sample, a reader decodes half a chunk on average.
  */
 const chunksPerJoin = 4
-/** The largest size of chunks that are joined although they are packed already, which costs time. */
+/** The largest total size of chunks that are packed already, and are decoded and packed again only to join them. */
 const joinedBytesMax = 1024
 /**
- * The same for chunks that are packed anyway: two hours of numbers that change in all their digits every 15 seconds.
+ * The limit with `pack all`, where joining costs no extra work. It holds two hours of numbers that change in all their
+ * digits every 15 seconds.
  */
 const packedBytesMax = 4096
 /** The largest number of samples that the format can state. */
@@ -78,8 +79,8 @@ function joined(chunks: readonly ChunkData[], from: number, to: number, floats: 
 
 /**
  * Joins chunks of a series that never changes, which many series do: they differ only in their start, and all bits
- * after the second time are zero. Gives the same bytes as `packXor`, without decoding. Null if a value changes, or the
- * interval.
+ * after the second time are zero. Gives the same bytes as `packXor`, without decoding. Null if the value or the
+ * interval changes.
  */
 function joinSteady(chunks: readonly ChunkData[], from: number, to: number): ChunkData | null {
   const first = chunks[from]!
@@ -108,7 +109,7 @@ function joinSteady(chunks: readonly ChunkData[], from: number, to: number): Chu
   return { encoding: chunkEncoding.xor, minTime: first.minTime, maxTime: last, bytes: out }
 }
 
-/** The index behind a number of variable length. */
+/** The index after the varint that begins at `from`. */
 function endOfTime(bytes: Uint8Array, from: number): number {
   let at = from
   while (bytes[at]! >= 0x80) at++

@@ -82,8 +82,8 @@ export class OpenHistogramChunk {
   }
 
   /**
-   * Starts a chunk with one sample. @param before the previous chunk of the series, for the reset header;
-   * null if there is none or it held floats.
+   * Starts a chunk with one sample.
+   * @param before the previous chunk of the series, for the reset header; null if there is none or it held floats.
    * @param startTime null: a chunk without start times; otherwise in ms, 0 = unknown.
    */
   static start(

@@ -1,4 +1,5 @@
-// The state of a chunk's encoder in few bytes, for the time between two samples. These bytes never leave the memory.
+// Packs the state of a histogram chunk's encoder into few bytes, in which it is kept between two samples. This format
+// is used only in memory. A run is a list of numbers, such as the buckets.
 //
 //   small integer   LEB128 of its zig-zag form + 1        any other number   0, then its eight bytes
 //   run             the width of its numbers in bytes, then each in that width, little-endian; or 0, then each as above
@@ -13,7 +14,7 @@ export class PackedNumbers {
   at = 0
   #reserved = 0
 
-  /** Must be called before so many numbers are written. A run counts as one more than it has. */
+  /** Must be called before this many numbers are written. A run of n numbers counts as n + 1. */
   reserve(numbers: number): void {
     const need = this.at + numbers * 9
     if (need <= this.#reserved) return
@@ -56,8 +57,8 @@ export class PackedNumbers {
       return
     }
     let { at } = this
-    // Each number overwrites the unused bytes of the one before. Those of the last one stay, because it is read as four
-    // bytes too
+    // Each number overwrites the unused bytes of the one before. The last one keeps all four bytes, because it is read
+    // as a 32-bit word too
     for (let i = from; i < to; i++, at += width) view.setInt32(at, values[i]!, true)
     this.at = at + 4 - width
   }

@@ -1,11 +1,12 @@
 // Encodes XOR chunks (encoding 1) in fewer bits, for blocks, which are written once.
 // The format is that of src/storage/tsdb/chunks/xor.ts, so every reader of it can read the chunks.
-// The difference is when a value begins a new window of significant bits. Appending code does not know the next values,
-// and keeps a window as long as values fit it. Here all values are known, so they are divided into runs that cost few
-// bits.
 //
-//   a run of k changed values with one window of w bits   11 + 11 bits + w for the first, 10 + w for each other: 11 + k
-//                                                         × (2 + w) bits
+// A value is stored as its XOR with the previous one, within a window of significant bits. The only difference to
+// appending is when a new window begins. Appending code does not know the next values, and keeps a window as long as
+// values fit it. Here all values are known, so they are divided into runs that share a window and cost few bits.
+//
+// A run of k changed values with a window of w bits takes 11 + k × (2 + w) bits: 11 for the window, and a prefix of two
+// bits for each value.
 //
 // Groups of three values are joined to runs as long as that saves bits.
 // Planning the runs of a whole chunk would save another percent, and take more time.
@@ -103,12 +104,12 @@ function putWord(position: number, word: number): void {
   output[at + 4] = word << (8 - (position & 7))
 }
 
-/** Without a branch, which the processor could not predict. */
+/** `Math.min` without a branch, which the processor could not predict. */
 function smaller(a: number, b: number): number {
   return (b + ((a - b) & ((a - b) >> 31))) | 0
 }
 
-/** Finds the run that begins with a changed value, and leaves its window there. Returns its end. */
+/** Plans the run from the changed value `first` on, and stores its window at that index. Returns the run's end. */
 function planRun(first: number, changed: number): number {
   let zeros = 64
   let zerosBehind = 64

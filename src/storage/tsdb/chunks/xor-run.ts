@@ -1,5 +1,5 @@
-// The usual way into an open XOR chunk: successive samples of one series, with the chunk's state in local variables.
-// appendXor takes the samples that are not usual.
+// The fast path for appending to an open XOR chunk: successive samples of one series, with the chunk's state in local
+// variables. `appendXor` (xor-append.ts) handles the samples at which it stops.
 import { noWindow, trailingZeros, xorSampleBytesMax, type XorStates } from './xor-append.ts'
 
 /**
@@ -9,12 +9,12 @@ import { noWindow, trailingZeros, xorSampleBytesMax, type XorStates } from './xo
 const changeBits = xorSampleBytesMax * 8
 
 /**
- * Appends samples [from, to) of the columns to chunk i, until one is not usual: it is not newer than the sample before,
- * not before `endMs`, NaN or infinite, its interval has changed by more than eight seconds, or the chunk has fewer than
- * two samples. Writes the same bits as appendXor.
+ * Appends samples [from, to) of the columns to chunk i, and writes the same bits as `appendXor`. Appends nothing to a
+ * chunk with fewer than two samples. Stops at a sample that is not newer than the previous one, is at or after `endMs`,
+ * is NaN or infinite, or whose interval has changed by more than eight seconds.
  * @param base the chunk's first byte in `bytes`. @param size of its range, in bytes; those behind the chunk are zero.
  * @returns the index of the first sample that was not appended; if the range is too small for that sample, the
- * complement of the index.
+ * bitwise complement of the index.
  */
 export function appendXorRun(
   states: XorStates,

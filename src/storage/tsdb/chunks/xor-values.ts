@@ -93,6 +93,7 @@ export class XorValues {
     }
     from.at += count * packedBytes
   }
+  /** Restores the exact bits of a staleness marker, whose quiet bit may have been set as it passed through a number. */
   #set(i: number, value: number): void {
     this.numbers[i] = value
     if (this.bits[i * 2] === staleLow && (this.bits[i * 2 + 1]! & ~0x00080000) >>> 0 === staleHigh)

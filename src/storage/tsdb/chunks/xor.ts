@@ -51,7 +51,7 @@ export function decodeXor(chunk: Uint8Array, startMs: number, endMs: number, int
   decodeXorWithin(scratch, scratchView, 0, chunk.length, startMs, endMs, into)
 }
 
-/** Where the decoding of a chunk ended: after this number of samples, at this bit behind the chunk's count. */
+/** The decoder's state after `samples` samples, for resuming. `position` counts bits from the end of the header. */
 export type XorPlace = { samples: number; position: number; delta: number; leading: number; trailing: number }
 
 /**

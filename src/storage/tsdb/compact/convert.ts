@@ -1,5 +1,5 @@
-// Rewrites one block as a dense one. Unlike a merge, this keeps all by which the storage knows the block: its sources,
-// which tell what is uploaded, its hints, its key, and its precedence over overlapping blocks.
+// Rewrites one block as a dense one. Unlike a merge, this preserves everything that identifies the block: its sources,
+// which show what is uploaded, its hints, its key, and its precedence over overlapping blocks.
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'

@@ -12,7 +12,7 @@ const denseSamplesMax = 1440
 const denseBytesMax = 2048
 /** As in the blocks that are cut from a head. */
 const xorSamplesMax = 4 * samplesPerChunk
-/** Lists of series go by the time ranges of chunks, so a chunk should not span a long absence of its series. */
+/** A series is listed for the whole time range of its chunks, so a chunk should not span a long absence. */
 const joinedGapMsMax = 3_600_000
 /** About what a chunk takes besides its data: length, encoding, checksum and its entry in the index. */
 const chunkOverheadBytes = 12

@@ -41,7 +41,7 @@ export function likelyExponents({ values, length: count }: SampleColumns): Set<E
   return new Set(candidates.map((exponent) => (exponent < powersOfTen.length ? exponent : null)))
 }
 
-/** Ignores rounding errors in the last digits. Returns the number of powers if the value is not a decimal. */
+/** Ignores rounding errors in the last digits. Returns `powersOfTen.length` if the value is not a decimal. */
 function decimalPlaces(value: number): number {
   for (let exponent = 0; exponent < powersOfTen.length; exponent++) {
     const scaled = Math.abs(value) * powersOfTen[exponent]!
