@@ -1,5 +1,5 @@
-// Derived from the table of mechanisms: the keys of their sections in the configuration, and the function that starts a
-// section.
+// Derives two things from the table of mechanisms (mechanisms.ts): the `*_sd_configs` keys of the configuration, and
+// the function that creates the mechanism of a section.
 import { field, type Field } from '../../core/schema/schema.ts'
 import { namedHttp } from '../../core/ports/http.ts'
 import * as table from './mechanisms.ts'
@@ -23,12 +23,12 @@ export const discoverySections = Object.values<Entry>(table).sort((a, b) => (a.k
 const byKind = new Map(discoverySections.map((section) => [section.kind, section]))
 export const discoveryKinds: readonly DiscoveryKind[] = [...byKind.keys()]
 
-/** Fields for the end of a section that may contain discovery sections. */
+/** The `*_sd_configs` fields, which are added to the schema of every section that can discover targets. */
 export const discoveryFields: Readonly<Record<`${string}_configs`, Field<readonly object[]>>> = Object.fromEntries(
   discoverySections.map(({ key, list }) => [key, field(list)]),
 )
 
-/** The discovery sections in such a section. */
+/** Returns the options of all discovery sections in a value that was parsed with `discoveryFields`. */
 export function toDiscovery(value: object): readonly DiscoveryConfig[] {
   const written = value as Readonly<Record<string, readonly object[]>>
   return Object.freeze(

@@ -10,8 +10,8 @@ type Polled = Readonly<{ kind: string; refreshIntervalMs: number; http: HttpClie
 
 /**
  * A mechanism whose targets are one group, which `find` returns. If `find` throws, the last targets are kept.
- * @param find gets a second client for logins, which uses the section's own proxy, or else the one that the environment
- * names.
+ * @param find also gets `logins`, a second client for login requests. That client uses the proxy of the section, or
+ * else the proxy that the environment names.
  */
 export function pollingApi(
   options: Polled,

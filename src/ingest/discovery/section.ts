@@ -34,7 +34,7 @@ export type DiscoverySection<K extends string, O extends object> = Readonly<{
 export type OptionsOf<S> = S extends DiscoverySection<infer K, infer O> ? Readonly<{ kind: K } & O> : never
 
 type About<F extends Fields> = Readonly<{
-  /** The type of one map in Prometheus, for messages. Default: `<kind>.SDConfig`. */
+  /** The name of the section's Go type in Prometheus, for error messages. Default: `<kind>.SDConfig`. */
   goType?: string
   /** The type in messages about unknown keys. Default: `plain` of the same package. */
   plainType?: string

@@ -1,6 +1,7 @@
-// The format of target groups in files and HTTP answers: `[{ "targets": ["host:port"], "labels": { "name": "value" }
-// }]`, as JSON or YAML. Wrong types and unknown fields are errors. In YAML, any plain scalar is accepted as text
-// (`port: 9100`), as in Go's decoder.
+// Parses the target groups of discovery files and HTTP responses, as JSON or YAML:
+// `[{ "targets": ["host:port"], "labels": { "name": "value" } }]`
+// Wrong types and unknown fields are errors. In YAML, any plain scalar is accepted as text (`port: 9100`), as in Go's
+// decoder.
 // Source: prometheus discovery/targetgroup.
 import { limits } from '../../core/base/limits.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -11,7 +12,7 @@ import { isNull } from '../../core/yaml/scalar.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import type { YamlNode } from '../../core/yaml/tree.ts'
 
-/** The common form of both formats. Only JSON contains numbers and booleans, which are always errors. */
+/** A parsed JSON or YAML value. Numbers and booleans come only from JSON, and no field accepts them. */
 type Plain = string | number | boolean | null | readonly Plain[] | ReadonlyMap<string, Plain>
 
 /**

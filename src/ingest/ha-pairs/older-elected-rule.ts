@@ -1,6 +1,7 @@
-// The rule of releases 0.3 to 0.8 for the samples of an HA pair. It applies to their records in the log at an upgrade,
-// and to those of a hive that still has such nodes, whose replicas must stay equal. Unlike series-rule.ts, it trusts
-// the estimated step, and drops all late samples after the last gap that it has noticed.
+// The rule by which releases 0.3 to 0.8 chose the samples of an HA pair. It applies to the records that these releases
+// wrote: those still in the log at an upgrade, and those of a hive that still has such nodes, because the replicas of a
+// shard must stay equal. Unlike series-rule.ts, it trusts the estimated step (the scrape interval), and drops all late
+// samples after the last gap that it has noticed.
 import { origin } from '../../core/model/senders/sample-origin.ts'
 import { judgeWithoutElection } from './older-series-rule.ts'
 import { isLoneSender, judgeInOrder, judgeLate, noteArrival, type PairSample } from './series-rule.ts'

@@ -1,6 +1,7 @@
 // The rule of release 0.2 for the samples of an HA pair, which chooses a server for each series on its own. It applies
-// to records without an election: those in the log at an upgrade, and those of a hive that still has older nodes, whose
-// replicas must stay equal.
+// to records without an election: those still in the log at an upgrade, and those of a hive that still has older nodes,
+// because the replicas of a shard must stay equal. Below, a replica is a server of the pair, and a step is the scrape
+// interval.
 //
 // The standby becomes active
 //   - when it is ahead of the newest stored sample by more than a step and a margin, because the active replica is down
@@ -68,8 +69,8 @@ export function judgeWithoutElection(
 }
 
 /**
- * The estimate at most halves or doubles with each sample, so that an outage or a restart of a sender hardly changes
- * it.
+ * Updates the estimate of the scrape interval. The estimate at most halves or doubles with each sample, so that an
+ * outage or a restart of a sender hardly changes it.
  */
 function learnStep(rows: PairRows, series: number, distanceMs: number): void {
   const at = series * rowWords + word.step

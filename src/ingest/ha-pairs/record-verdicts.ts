@@ -17,7 +17,11 @@ export interface PublisherRefs {
   replicas?: Uint32Array | undefined
 }
 
-/** Must be called for every announced ref, because it may have had a replica before. @param replica 0 for none. */
+/**
+ * Records which server of a pair sends a ref's series. Must be called for every announced ref, because a reused ref may
+ * still have an earlier replica.
+ * @param replica 0 for none.
+ */
 export function setReplica(publisher: PublisherRefs, ref: number, replica: number): void {
   if (ref >= (publisher.replicas?.length ?? 0)) {
     if (replica === 0) return

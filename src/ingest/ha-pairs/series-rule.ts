@@ -1,6 +1,6 @@
 // Decides which samples of an HA pair a series stores. The receiver has elected a server for each target
-// (src/ingest/ha-pairs/election/), and normally this rule just follows it. But the election can be lost, and knows no
-// single series, so the rule guards against two errors:
+// (src/ingest/ha-pairs/election/), and normally this rule just follows the election. But the election's state can be
+// lost, and it does not look at single series, so the rule guards against two errors:
 //
 //   - Both servers are elected, for example in a partitioned hive. A sample that closely follows one of the other
 //     server is dropped. A timestamp marks the start of a scrape, so the later one may have read the lower value, which
@@ -11,8 +11,9 @@
 //   elected       stored, unless just after the partner's        looked up
 //   standby       dropped, unless the elected server is overdue  looked up, unless the state proves that it is covered
 //
-// The shard does the lookups (src/storage/shards/worker/ingest/pair-gaps.ts). A verdict depends only on the log, so all
-// replicas of a shard and all readers of its log agree.
+// A late sample is one that is not newer than all stored samples. "Looked up" means that the shard checks whether its
+// stored samples already cover that time (src/storage/shards/worker/ingest/pair-gaps.ts). A verdict depends only on the
+// log, so all replicas of a shard and all readers of its log agree. A step is the scrape interval (timing.ts).
 import { failoverMs, nextShortestMs, nextStepMs } from './timing.ts'
 import { gapSteps, storedDurationMs, verdict, type PairRows, type SeriesState, type Verdict } from './series-state.ts'
 
@@ -26,20 +27,20 @@ export type PairSample = Readonly<{
 }>
 
 /**
- * The least distance between samples of two servers, in steps. The election keeps half a step, by its own estimate of
- * the step.
+ * The minimum distance between stored samples of different servers, in steps. It is a little less than the half step
+ * that the election keeps, because the election has its own estimate of the step.
  */
 export const spacingSteps = 0.45
-/** The same while the step is unknown. More would leave gaps with short intervals. */
+/** The minimum distance while the step is unknown. A larger one would leave gaps in series with short intervals. */
 const unknownSpacingMs = 1_200
 /**
- * Two stored samples cover a late one between them if both are within so many steps of it. With `spacingSteps`, this
- * is a little over one step.
+ * Two stored samples cover a late sample between them if both are within this many steps of it. Added to
+ * `spacingSteps`, this is a little over one step.
  */
 export const reachSteps = 0.57
 /**
- * The step that is assumed for a late sample of a new series. With a long one, the partner's next scrape would seem to
- * cover it.
+ * The step that is assumed for a late sample of a new series. With a long step, the partner's next scrape would seem to
+ * cover the sample.
  */
 export const shortStepMs = 5_000
 
@@ -80,7 +81,10 @@ function noteShortest(state: SeriesState, sample: PairSample): void {
   state.shortestMs = storedDurationMs(nextShortestMs(state.shortestMs, distanceMsOf(state, sample)))
 }
 
-/** Learns from any sample, stored or not: the step, and since when the series waits for the elected server. */
+/**
+ * Updates the state from any sample, stored or not: the step, and the time since which the series waits for the elected
+ * server.
+ */
 export function noteArrival(state: SeriesState, sample: PairSample): void {
   const { replica, timeMs, isElected, isMarker } = sample
   const distanceMs = distanceMsOf(state, sample)
@@ -118,6 +122,7 @@ export function judgeInOrder(state: SeriesState, sample: PairSample): Verdict {
   return verdict.store
 }
 
+/** Whether a sample that is newer than all stored ones is stored. */
 function continuesSeries(state: SeriesState, { replica, timeMs, isElected, isMarker }: PairSample): boolean {
   const isActive = replica === state.active
   const leadMs = timeMs - state.newestMs
@@ -143,8 +148,8 @@ export function isLoneSender(state: SeriesState, { timeMs, isElected, isMarker }
 }
 
 /**
- * Whether the lookup for a late sample of the standby would certainly find a stored one. This spares the lookups for
- * the backlog of a healthy pair.
+ * Whether the shard's lookup for a late sample of the standby would certainly find a stored sample that covers it. This
+ * saves the lookups for the backlog of a healthy pair.
  */
 function isStandbyCovered(state: SeriesState, { timeMs }: PairSample): boolean {
   if (timeMs < state.gaplessFromMs) return false
@@ -165,7 +170,10 @@ export function judgeLate(state: SeriesState, sample: PairSample): Verdict {
   return isNear ? verdict.lateOfPartner : verdict.lateOfEarlierTerm
 }
 
-/** Unlike the samples around it, the state's gap outlasts cuts of the head. */
+/**
+ * Whether a sample lies well inside the last gap. The state remembers this gap even after a cut has removed the samples
+ * around it from the head.
+ */
 function isInLastGap(state: SeriesState, { timeMs, isElected, isMarker }: PairSample): boolean {
   if (isMarker && !isElected) return false
   const spacingMs = state.stepMs * spacingSteps

@@ -1,5 +1,6 @@
-// The state that a head keeps for each series of an HA pair: a row of 80 bytes. The active replica is the server that
-// sent the newest stored sample, and the standby is the last other one that sent the series.
+// The state that a head keeps for each series of an HA pair: a row of 80 bytes, whose fields `SeriesState` describes. A
+// replica here is a server of the pair. The active replica is the server that sent the newest stored sample, and the
+// standby is the last other server that sent the series.
 //
 //   base, 56 bytes        f64  newest │ awaited, or gap start │ active sent │ standby sent │ gapless from
 //                         u32  active │ standby │ step │ last distance × 4 + has gap × 2 + has ended
@@ -11,6 +12,7 @@
 import { growTo } from '../../core/base/grow-column.ts'
 import { coverStepMs, unknownStepMs } from './timing.ts'
 
+/** What the shard does with a sample of an HA pair. */
 export const verdict = {
   /** The sample is handled like one without a replica. */
   store: 0,
@@ -18,9 +20,9 @@ export const verdict = {
   duplicate: 1,
   /** The sample is from the active replica, but it is repeated or out of order. It is stored if it fills a gap. */
   late: 2,
-  /** The same for a sample of another replica. */
+  /** Like `late`, but the sample is from a replica other than the active one. */
   lateOfPartner: 3,
-  /** The sample is late, and lies in the series' last gap, which the row has. */
+  /** The sample is late, and lies in the series' last gap, whose bounds are stored in the row. */
   inGap: 4,
   /** Like `lateOfPartner`, but the replica was elected at that time, and the row knows of no sample nearby. */
   lateOfEarlierTerm: 5,
@@ -52,7 +54,7 @@ const rowBytes = baseBytes + extensionBytes
 export const hasEndedBit = 1
 export const hasGapBit = 2
 export const distanceShift = 2
-/** Stored samples that are more steps apart have a gap between them. */
+/** Stored samples that are more than this many steps (scrape intervals) apart have a gap between them. */
 export const gapSteps = 1.6
 
 /** A duration as a row can hold it: in whole milliseconds, and at most six days. */
@@ -208,7 +210,10 @@ export class PairRows {
     return this.words[series * rowWords + word.active] ?? 0
   }
 
-  /** Makes a replica the active or the standby one of a series, unless it is. Returns whether it is the active one. */
+  /**
+   * Registers a replica that sends a series. The first replica becomes the active one, and any other the standby.
+   * Returns whether the replica is the active one.
+   */
   enter(series: number, replica: number): boolean {
     const t = series * rowTimes
     const w = series * rowWords

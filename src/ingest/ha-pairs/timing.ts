@@ -36,9 +36,9 @@ export function nextShortestMs(shortestMs: number, distanceMs: number): number {
 }
 
 /**
- * The step by which a sample counts as covered by one of the other server; 0 while it is unknown. Scrapes that overtake
- * others make the estimated step a multiple of the interval. That only delays a failover, but here it would drop
- * samples. So the shortest distance bounds it, with a tenth for jitter.
+ * The step that is used to decide whether a sample of the other server covers a sample; 0 while it is unknown. Scrapes
+ * that arrive out of order can make the estimated step a multiple of the real interval. Elsewhere that only delays a
+ * failover, but here it would drop samples. So the step is capped at the shortest distance, plus a tenth for jitter.
  */
 export function coverStepMs(stepMs: number, shortestMs: number): number {
   return shortestMs === 0 ? stepMs : Math.min(stepMs, 1.1 * shortestMs)

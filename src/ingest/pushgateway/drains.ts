@@ -20,8 +20,8 @@ import { readState, writeState } from '../../core/ports/state-file.ts'
 export type PushgatewayMembership = Readonly<{
   number: NodeId
   /**
-   * Whether this node was no member before its start. Only the node itself may know, because not all members record
-   * drains (older-drains.ts).
+   * Whether this node was not a member before it started. It may be the only node that knows this, because members of
+   * older releases do not record drains (older-drains.ts).
    */
   wasDrained: boolean
   table: Readonly<{ revision: number; nodes: readonly Pick<ClusterNode, 'number' | 'name' | 'state'>[] }>
@@ -66,7 +66,7 @@ export class DrainRecord {
       this.#unsharedFrom = 0
     }
 
-    // The node has just joined again, so date its drain before the current table
+    // The node has just rejoined, so its drain is recorded at the revision before the current one
     if (membership.wasDrained) this.learn([{ node: membership.number, revision: membership.table.revision - 1 }])
   }
 
@@ -87,7 +87,7 @@ export class DrainRecord {
     this.#write()
   }
 
-  /** Whether a node is no member, by this node's table or a newer one. */
+  /** Whether a node is not a member, according to this node's table or a newer one. */
   isDrained(node: NodeId): boolean {
     this.learn()
     return (this.#drains.get(node) ?? 0) >= this.#deps.membership.table.revision
@@ -130,7 +130,9 @@ export class DrainRecord {
     return Array.from(this.#drains, ([node, revision]) => ({ node, revision }))
   }
 
-  /** A node with a full disk must still serve the newest groups, so a failed write is only retried. */
+  /**
+   * A node with a full disk must still serve the newest groups, so a failed write does not throw. It is retried later.
+   */
   #write(): void {
     if (!this.#needsWrite) return
     const { disk, path, logger } = this.#deps

@@ -1,5 +1,5 @@
-// Finds what is wrong with a pushed family regardless of other groups. Such a family would fail every scrape, or expose
-// wrong values.
+// Finds the errors that a pushed metric family has on its own, without comparing it with other groups. Such a family
+// would fail every scrape, or expose wrong values.
 import { messageOf } from '../../core/base/errors.ts'
 import { checkHistogram } from '../../core/model/histogram-check.ts'
 import { isUtf8Name, metricNameLabel, quote } from '../../core/model/labels.ts'

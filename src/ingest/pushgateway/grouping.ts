@@ -12,8 +12,8 @@ export type GroupPath = Readonly<{ labels: GroupLabels }> | Readonly<{ problem: 
 const base64Suffix = '@base64'
 
 /**
- * @param parts decoded parts of the path after /metrics/: `job`, its value, and so on. Null if the path is not that of
- * a group.
+ * Returns null if the path is not that of a group.
+ * @param parts the decoded parts of the path after /metrics/: `job`, its value, and so on.
  */
 export function readGroupPath(parts: readonly string[], utf8Names: boolean): GroupPath | null {
   const [jobName, job, ...rest] = parts

@@ -205,8 +205,8 @@ export class Persistence {
   }
 
   /**
-   * Copies instead of renaming: after a crash, a missing file would make the journal look obsolete. Earlier copies are
-   * kept.
+   * Keeps a copy of the damaged file under a new name, next to any earlier copies. The file is not renamed, because
+   * after a crash a missing file would make the journal look obsolete.
    */
   #setAsideDamaged(): void {
     if (this.#damaged === null) return

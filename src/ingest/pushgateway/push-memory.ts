@@ -19,7 +19,10 @@ const slackShare = 1 / 16
 
 const textBytes = (text: string): number => fixedBytes.text + bytesPerCharacter * text.length
 
-/** A group with these families. It does not matter whether their series already have the labels that the store adds. */
+/**
+ * Estimates the memory of a group with these families, whether or not their series already have the labels that the
+ * store adds.
+ */
 export function groupBytes(group: GroupLabels, families: readonly PushedFamily[]): number {
   const sharedBytes = [...group].reduce((sum, [name, value]) => sum + textBytes(name) + textBytes(value), 0)
   const isAdded = (name: string, value: string): boolean => group.has(name) || (name === 'instance' && value === '')
@@ -54,7 +57,7 @@ export class PushMemory {
     return this.#bytes
   }
 
-  /** Whether a group may have this size. One that does not grow always may, so that known jobs continue. */
+  /** Whether a group may have this size. A group that does not grow always fits, so that existing jobs keep working. */
   fits(key: string, owner: string, bytes: number): boolean {
     const before = this.#groups.get(key)?.bytes ?? 0
     const growth = bytes - before

@@ -200,7 +200,7 @@ export class PushReplication {
     // which equals no total, forces it
     const total = record.isOutdated || record.unsharedFrom !== undefined ? -1 : totalOf(this.#digests())
 
-    // Transfers take turns, so that a new node fetches each group only once
+    // Transfers run one at a time, so that a new node fetches each group only once
     const transfers = new Serial()
     /** Resolves with whether the exchange with the node was completed. */
     const compare = async (node: number): Promise<boolean> => {
@@ -209,8 +209,8 @@ export class PushReplication {
       this.#unreachable.delete(node)
       if (groups === null) return true
 
-      // This node may have been drained unawares, while its process was suspended. If the other node cannot say so,
-      // its table does
+      // This node may have been drained without noticing, while its process was suspended. If the other node is too old
+      // to report drains, its table of the hive shows them
       if (!knowsDrains({ drains })) await peers.learnTable(node)
       const theirs = new Map(groups)
       return transfers.run(async () => {

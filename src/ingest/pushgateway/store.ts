@@ -186,7 +186,7 @@ export class PushStore {
   }
 
   /**
-   * Whom a group's memory is charged to: its tenant, or else its job. Large owners cannot use the last of the memory.
+   * The owner to whom a group's memory is charged: its tenant, or else its job. See `PushMemory`.
    */
   #ownerOf(labels: GroupLabels): string {
     return labels.get(this.#tenantLabel()) ?? labels.get('job') ?? ''

@@ -8,13 +8,13 @@ import { pushFailureName, pushTimeName, type Group } from './store.ts'
 export type GroupVersions = Readonly<{
   labels: readonly (readonly [name: string, value: string])[]
   /**
-   * Of each family and of the two push times, sorted by name. Empty if the group is deleted: then this is its
-   * tombstone.
+   * The version of each family and of the two push times, sorted by name. Empty if the group is deleted, in which case
+   * this object is the group's tombstone.
    */
   names: readonly (readonly [name: string, version: number])[]
-  /** Of the last PUT or deletion, which ends all older families; 0 if there was none. */
+  /** The version of the last PUT or deletion, which removes all older families; 0 if there was none. */
   replaced: number
-  /** Of the last deletion, which also ends the time of the last failure. */
+  /** The version of the last deletion, which also removes the time of the last failed push; 0 if there was none. */
   deleted: number
 }>
 export type VersionedGroup = Readonly<{ group: Group | null; versions: GroupVersions }>
@@ -57,7 +57,10 @@ export const noVersions = (labels: GroupLabels): GroupVersions => ({
   deleted: 0,
 })
 
-/** The change wins over all earlier ones that this node knows, even if they came from a node whose clock is ahead. */
+/**
+ * Returns the versions after a local change. The change wins over all earlier ones that this node knows, even if they
+ * came from a node whose clock is ahead.
+ */
 export function versionsAfter(before: GroupVersions, change: GroupChange, nowMs: number, node: number): GroupVersions {
   const version = versionAt(Math.max(nowMs, lastChangeMs(before) + 1), node)
   const names = 'names' in change ? [...change.names, pushTimeName] : change.kind === 'refused' ? [pushFailureName] : []

@@ -55,8 +55,8 @@ export type WriteReceiverOptions = Readonly<{
 }>
 
 /**
- * `message` is plain text for the body, without a newline; '' on success. `written` is null if the answer must not
- * contain it.
+ * `message` is plain text for the response body, without a newline; '' on success. `written` has the counts for the
+ * response headers; null if the response must not have them.
  */
 export type WriteOutcome = Readonly<{
   status: number
@@ -73,8 +73,8 @@ export type WriteOutcome = Readonly<{
  */
 const partBytes = 128 << 10
 /**
- * Shorter messages are decoded as a whole: senders put a few thousand series into a request, which are new only once,
- * but parts always have a cost.
+ * Messages up to this size are decoded as a whole. A normal request has a few thousand series, which are slow to decode
+ * only the first time, whereas dividing it would add a cost to every request.
  */
 export const wholeBytesMax = 1 << 20
 
@@ -144,8 +144,8 @@ export class WriteReceiver {
   }
 
   /**
-   * Returns the message version that the headers announce, or the answer if it is not accepted. Missing headers mean
-   * version 1 and snappy.
+   * Returns the message version that the headers announce, or the error response if it is not accepted. Missing headers
+   * mean version 1 and snappy.
    */
   accept(contentType: string, contentEncoding: string): WriteMessage | WriteOutcome {
     const named = messageOfType(contentType === '' ? 'application/x-protobuf' : contentType)
@@ -205,8 +205,8 @@ export class WriteReceiver {
   }
 
   /**
-   * Decodes the message's fields separately.
-   * Series before an invalid one are written, just like other samples of a request with rejected ones.
+   * Decodes and appends a long message of version 1 in parts, and lets other work run between them.
+   * If a part cannot be decoded, the earlier parts are still written, as are the valid samples of any other request.
    */
   async #receiveInParts(length: number, scope: Scope | null): Promise<WriteOutcome> {
     const memory = this.#memory
@@ -302,7 +302,7 @@ export class WriteReceiver {
       const appending = zeros.append(this.#appender, columns)
       this.#v2.releaseLoose()
       const result = await appending
-      // Even without an ack, the series that were refused earlier are known
+      // Series that a limit has rejected earlier are known even while the append is still pending
       const limited = result === null ? '' : this.#v2.limited(result)
       if (limited !== '') problems.push(limited)
       if (result !== null && (!result.pending || limited !== '')) {

@@ -90,7 +90,7 @@ export class BatchBuilder {
     if (this.times !== null) this.times[i] = this.timeMs
   }
 
-  /** Removes some samples or staleness markers. */
+  /** Removes the samples and staleness markers for which `isDropped` returns true. */
   drop(isDropped: (isMarker: boolean, handle: SeriesHandle) => boolean): void {
     const { handles, bits, times } = this
     let n = 0

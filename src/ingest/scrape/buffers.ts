@@ -15,8 +15,8 @@ const keptMax = 2
 /** Larger buffers are not kept, because most targets do not need them. */
 const keptBytesMax = 16 << 20
 /**
- * Once in this number of scrapes, a lower limit applies. Most large targets change so rarely that their buffers would
- * lie unused.
+ * Every this many scrapes, the buffers are trimmed to the lower limit `lastingBytesMax`. Most large targets change
+ * their series so rarely that the buffers would otherwise lie unused.
  */
 const roundScrapes = 256
 const lastingBytesMax = 1 << 20

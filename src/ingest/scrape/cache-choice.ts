@@ -27,7 +27,7 @@ export function cacheKindFor(format: ExpositionFormat, target: Target, features:
   return keyed ? 'keyed' : 'layout'
 }
 
-/** A text of everything that the cache depends on. While it stays the same, the cache can be used. */
+/** Serializes all settings that the cache depends on. The cache can be reused as long as this text stays the same. */
 export function cacheRulesText(kind: CacheKind, target: Target, options: ScrapeOptions): string {
   return JSON.stringify([
     kind,

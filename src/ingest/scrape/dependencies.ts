@@ -1,4 +1,4 @@
-// What scrapes share.
+// The dependencies that scrapes share: per thread, and per job.
 import type { Logger } from '../../core/base/logger.ts'
 import type { Appender } from '../../core/model/appender.ts'
 import type { BodyMemory } from '../../core/ports/body-buffer.ts'

@@ -1,6 +1,6 @@
-// --enable-feature=metadata-relabeling: metric_relabel_configs can read and change type, unit and help text of a
-// metric. So the labels of a series depend on the metadata before it in the response, and metadata is reported as the
-// rules have changed it.
+// Computes the labels of scraped series under --enable-feature=metadata-relabeling, with which metric_relabel_configs
+// can read and change the type, unit and help text of a metric. The labels of a series then depend on the metadata that
+// precedes it in the response, and metadata is reported as the rules have changed it.
 import { metricName, type Labels } from '../../core/model/labels.ts'
 import { metricTypeLabel, metricUnitLabel, type Metadata } from '../../core/model/metadata.ts'
 import type { MetadataRelabeling } from '../relabel/relabel.ts'

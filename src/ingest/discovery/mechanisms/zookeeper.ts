@@ -87,7 +87,7 @@ function zookeeperDiscovery(
 ): Mechanism {
   const { clock, log, metrics, trouble } = ports
   const stopped = new AbortController()
-  /** The paths of the nodes that are currently targets. */
+  /** The ZooKeeper paths of the nodes that are currently targets. */
   const members = new Set<string>()
 
   const failed = (about: string, why: string, message: string): void => {
@@ -98,7 +98,7 @@ function zookeeperDiscovery(
 
   const groupsOf = (found: Found): TargetGroup[] =>
     Array.from(found).flatMap(([source, data]) => {
-      // nodes without data only have children
+      // A node without data is only a parent of other nodes, not a member.
       if (data === null || data.length === 0) {
         trouble(source, '')
         return members.delete(source) ? [{ source, targets: [], labels: [] }] : []
@@ -121,7 +121,7 @@ function zookeeperDiscovery(
     watched = nodes
   }
 
-  /** Throws when the connection fails, returns when stopped. */
+  /** Reads and watches the nodes over one connection to `server`. Throws when the connection fails. */
   const follow = async (server: string, emit: Emit, recovered: () => void): Promise<void> => {
     const [{ ZookeeperConnection }, { ZookeeperTree, serverAddress }] = await Promise.all([
       import('../zookeeper/connection.ts'),

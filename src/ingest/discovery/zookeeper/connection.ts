@@ -3,8 +3,8 @@
 //
 //   frame: length <4b> | request: number <4b>, operation <4b>, …    response: number <4b>, transaction <8b>, error <4b>, …
 //
-// Answers arrive in the order of the requests. Two numbers are special: −1 is a notification about a watched node, −2
-// the answer to a ping.
+// Responses arrive in the order of the requests. Two request numbers are special: −1 marks a notification about a
+// watched node, and −2 the response to a ping.
 import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
@@ -55,7 +55,7 @@ export class ZookeeperConnection {
   }
 
   /**
-   * @param timeoutMs after which the server may end a silent session; the server may grant another value.
+   * @param timeoutMs the requested session timeout; the server may grant another value.
    * @param onChange is called once after a node that was read has changed, or was created or deleted.
    *   Reading the node again requests the next notification.
    */
@@ -122,7 +122,7 @@ export class ZookeeperConnection {
     this.#fail(new PromhiveError('UNAVAILABLE', 'closed'))
   }
 
-  /** The numbers of requests have 31 bits: negative ones stand for pings and events. */
+  /** Request numbers stay within 31 bits, because negative numbers are reserved for pings and notifications. */
   #nextNumber(): number {
     return (this.#numbers = (this.#numbers % 0x7fffffff) + 1)
   }

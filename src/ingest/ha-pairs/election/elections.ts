@@ -1,13 +1,15 @@
-// The elections for all targets of all HA pairs. One process runs them, in a hive too. It keeps them only in memory,
-// because receivers remind it of their last results, and the storage guards each series against a wrong one
-// (src/ingest/ha-pairs/series-rule.ts).
+// Holds the elections for all targets of all HA pairs (target-election.ts). A single process runs them, even in a hive.
+// The results are kept only in memory, for two reasons: receivers send their last results with each claim, and the
+// storage protects each series against a wrong result (src/ingest/ha-pairs/series-rule.ts).
+// A claim describes the samples that one request has of one target from one server (protocols/bus/pair-claims.ts).
+// `replica` is the name of a server of a pair.
 //
 // Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data
 // where the label is missing or means something else. Here, servers compete only after they have sent an equal series,
 // and only for targets that both send.
 //
-// A pair prefers the server whose last failure is the older one, and else the lower name. So it does not return to a
-// server that has just restarted, whose rules lack the samples that it missed.
+// A pair prefers the server whose last failure is longer ago, and on a tie the server with the lower name. So the pair
+// does not switch back to a server that has just restarted, whose rules are evaluated without the samples it missed.
 import { limits } from '../../../core/base/limits.ts'
 import { TargetElection, type Pair } from './target-election.ts'
 import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
@@ -16,20 +18,26 @@ import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>
 
 /**
- * A server's progress at one site. It counts as down while it has sent nothing after `dueMs`. It last failed at
- * `failedMs`.
+ * The progress of one server at one site. `newestMs` is the time of its newest sample. The server counts as down until
+ * it sends a sample after `dueMs`, the time of the scrape that it missed. `failedMs` is the time of its last failure.
  */
 type Progress = { newestMs: number; dueMs: number; failedMs: number }
 
 const partnersMax = 16
-/** A new target does not wait for a server that is so far behind. */
+/** A server whose newest sample is this far behind is not chosen as the first leader of a new target. */
 const behindMsMax = 300_000
 
-/** An election takes about 1,300 bytes in each of two generations, also for a target whose series a limit refuses. */
+/**
+ * Bounds the memory of elections by that of the head. An election takes about 1,300 bytes in each of the two
+ * generations of `RecentMap`, even for a target whose series are rejected by a limit.
+ */
 const headBytesPerTarget = 16 << 10
 const targetsLeast = 5_000
 
-/** The number of targets whose elections are kept. @param headBytes the memory for series. */
+/**
+ * The number of targets whose elections are kept.
+ * @param headBytes the memory that is available for series.
+ */
 export function electedTargetsMax(headBytes: number): number {
   return Math.min(limits.pairTargetsMax, Math.max(targetsLeast, Math.floor(headBytes / headBytesPerTarget)))
 }
@@ -79,7 +87,7 @@ export class Elections {
     progress.failedMs = Math.max(progress.failedMs, timeMs)
   }
 
-  /** After a restart, a server counts as failed at the time at which it last lost a target. */
+  /** Restores failures after this process has restarted: a server failed when it last lost a target to its partner. */
   #recallFailure(claim: Claim): void {
     const terms = claim.known?.hasEnded === false ? claim.known.terms : []
     const lost = terms.findLast(({ replica }) => replica !== terms.at(-1)!.replica)
@@ -99,6 +107,10 @@ export class Elections {
     progress.newestMs = Math.max(progress.newestMs, timeMs)
   }
 
+  /**
+   * Records two servers as partners if both have sent the same series (equal probe ranks), or if the receiver's last
+   * result has a term of the other server.
+   */
   #findPartners(claim: Claim, elections: readonly TargetElection[]): void {
     const add = (replica: string, partner: string): void => {
       const partners = this.#partnersOf(claim, replica).add(partner)
@@ -116,8 +128,8 @@ export class Elections {
   }
 
   /**
-   * Finds or starts an election. If a server had one of its own before its partner was known, the older one counts from
-   * then on.
+   * Finds or starts the election for the claim's target and pair. If each server got its own election before the two
+   * were known as partners, the older election is used from then on.
    */
   #electionOf(claim: Claim, elections: TargetElection[]): TargetElection {
     const pair = [claim.replica, ...this.#partnersOf(claim, claim.replica)]

@@ -1,9 +1,13 @@
-// Keeps what a receiver knows about HA pairs on its own disk: the held samples (pair-writer.ts), which have been
-// acknowledged, and the last timeline of each source. The log of the shards has these samples too, but it is trimmed
-// without regard to them.
+// Persists the HA pair state of a receiver on its own disk: the held samples (pair-writer.ts), which have already been
+// acknowledged, and the last timeline of each source (sources.ts). The shards' log contains the held samples too, but
+// it may be trimmed while they are still needed.
 //
-// A record has timelines and a write batch whose refs are the receiver's handles. Labels are written only when a series
-// is opened, so the log is compacted: the announcements of open series and all timelines are copied to its end.
+// A record contains timelines and a write batch whose refs are the receiver's handles. The labels of a series are
+// written only once, in an announcement when it is opened. So before the log can be trimmed it must be compacted: the
+// announcements of the open series and all timelines are copied to its end.
+//
+// Recovery reads announcements and timelines from offset `base`, and samples from offset `floor`. Every record stores
+// both offsets, and those of the last record apply.
 //
 //   ─ trimmed ─┼─ `base`: announcements and timelines count ─┼─ `floor`: samples count too ─┤ the last record has both offsets
 import { growTo } from '../../../core/base/grow-column.ts'
@@ -19,7 +23,7 @@ import { isSameTimeline } from './terms.ts'
 export interface JournalLog {
   /** The offset of the last record; 0 if there is none. */
   end(): number
-  /** Resolves when the record is durable. If it rejects, the record has taken no offset. */
+  /** Resolves when the record is durable. A rejected record does not use up an offset. */
   append(record: Uint8Array): Promise<void>
   /** Reads up to the present end, or up to the first damage. */
   read(from: number): AsyncIterable<Readonly<{ offset: number; bytes: Uint8Array }>>
@@ -55,17 +59,24 @@ export class Journal {
   #changed: [string, Timeline][] = []
   #base = 1
   #floor = 1
+  /** Whether `#base` or `#floor` has changed since the last record was sealed. */
   #hasMoved = false
-  /** Records that are not durable yet. Those that the log refuses stay, because later ones need their announcements. */
+  /**
+   * Records that are not durable yet. A record that the log rejects stays queued, because later records need its
+   * announcements.
+   */
   readonly #queue: Uint8Array[] = []
   #writing: Promise<void> = Promise.resolve()
   /** Whether the last flush has failed. */
   hasFailed = false
-  /** By handle: the offset of its announcement; 0 if it is not open. */
+  /** By handle: the offset of the record that announces the series; 0 if the series is not open. */
   #announcedAt = new Float64Array(0)
   #writtenBytes = 0
   #compactsAtBytes = 0
-  /** The offsets that have the copies of a compaction. `from` becomes the base once no sample before `to` is held. */
+  /**
+   * The range of offsets that holds the copies made by the last compaction. `from` becomes the new base once no sample
+   * before `to` is held any more.
+   */
   #copies: Readonly<{ from: number; to: number }> | null = null
 
   constructor(timelinesMax: number) {
@@ -73,8 +84,9 @@ export class Journal {
   }
 
   /**
-   * Reads what the previous run has left, and returns samples that it may have held. The caller must hold them again
-   * before it calls `advance`. @param reopen opens a series with the bytes that `announce` was given.
+   * Reads the log of the previous run, and returns the samples that it may have been holding. The caller must
+   * hold them again before it calls `advance`.
+   * @param reopen opens a series from the bytes that were passed to `announce`.
    */
   async open(log: JournalLog, reopen: (series: Uint8Array) => SeriesHandle): Promise<WriteColumns> {
     this.#log = log
@@ -145,7 +157,7 @@ export class Journal {
     if (!this.#builder.empty) this.#seal()
   }
 
-  /** Adds a float, or a histogram, which are numbered after the floats. */
+  /** Adds one sample. `entry` indexes the floats first, and the histograms after them. */
   add({ length, handles, times, values, startTimes, histograms }: WriteColumns, entry: number): void {
     if (this.#log === null) return
     if (entry < length) {
@@ -162,6 +174,7 @@ export class Journal {
     if (this.#builder.byteLength > recordBytesMax || this.#changed.length >= timelinesPerRecordMax) this.#seal()
   }
 
+  /** Completes the record that is being built, and queues it for the next flush. */
   #seal(): void {
     const record: JournalRecord = {
       version,
@@ -191,7 +204,10 @@ export class Journal {
     return written
   }
 
-  /** Gives up the samples before an offset, and compacts the log if it has grown enough. Calls must not overlap. */
+  /**
+   * Declares that samples before offset `floor` are no longer needed, trims the log, and compacts it if it has grown
+   * enough. Calls must not overlap.
+   */
   async advance(floor: number): Promise<void> {
     if (this.#log === null) return
     this.#hasMoved ||= floor !== this.#floor
@@ -235,7 +251,7 @@ export class Journal {
   }
 }
 
-/** A ref lacks a handle only after damage. */
+/** Skips samples whose ref has no handle, which happens only if the log is damaged. */
 function addSamples(batch: WriteBatch, handles: ReadonlyMap<number, SeriesHandle>, into: WriteColumns): void {
   for (let i = 0; i < batch.length; i++) {
     const handle = handles.get(batch.refs[i]!)

@@ -1,6 +1,6 @@
 // The appender of the remote-write receiver. When a series is opened, it replaces the replica label by a tag
-// (src/core/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass
-// an election (pairs/).
+// (src/core/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. The samples of
+// tagged series go through an election (pair-writer.ts).
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import type { Appender } from '../../../core/model/appender.ts'
 import type { Scope } from '../../../core/model/scope.ts'
@@ -16,7 +16,10 @@ export type PairOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
     labels: readonly string[]
     /** Whether the storage understands tags. In a hive, this is false until all nodes are upgraded. */
     isSupported: () => boolean
-    /** The same for the results of elections. Until then, the storage chooses a server for each series on its own. */
+    /**
+     * Whether the storage understands the results of elections. While it does not, the storage chooses a server for
+     * each series on its own.
+     */
     isElecting: () => boolean
     /** Called for the first series with a common replica label, if no replica labels are configured. */
     onUnexpected: (label: string) => void

@@ -4,8 +4,8 @@
 //                                  ├─ standby ───────────────────────────────────────────────▶ log, for series that the other one lacks
 //                                  └─ undecided ─▶ as standby, and held ─ the leader fails ──▶ log again, as elected
 //
-// Held samples are those that the standby is ahead by: a scrape or two. They are in the journal before they are
-// acknowledged.
+// A sample is undecided if it is newer than everything that the elected server (the leader) has sent. Such samples are
+// held in memory, usually for a scrape or two, and are written to the journal before they are acknowledged.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import {
   Transaction,
@@ -30,20 +30,23 @@ export type PairWriterDependencies = Readonly<{
   journal: Journal
   elect: Elect
   clock: Readonly<{ monotonicMs(): number; after(delayMs: number, task: () => void): unknown }>
-  /** Further undecided samples are not held, and a failover then leaves a gap. */
+  /** The maximum number of held samples. Beyond it, undecided samples are not held, and a failover leaves a gap. */
   heldMax: number
 }>
 
+/** The held samples of one source. */
 type Held = {
   readonly samples: WriteColumns
   readonly times: Set<number>
   /** Where the samples begin in the journal. */
   readonly offset: number
-  /** The end of the last term when they were held. */
+  /** The end of the timeline's last term at the time when the samples were held. */
   readonly endMs: number
-  /** What they count towards `heldMax`. */
+  /** The samples' share of `heldMax`. */
   size: number
+  /** Whether any of the samples is a staleness marker. */
   hasMarkers: boolean
+  /** The monotonic time after which the leader is no longer expected to cover the samples. */
   overdueAtMs: number
 }
 type Sorted = Readonly<{ elected: WriteColumns; standby: WriteColumns }>
@@ -77,7 +80,7 @@ export class PairWriter {
     this.#deps = deps
   }
 
-  /** Continues with the samples that the previous run has held. Must be called before any series is opened. */
+  /** Restores the samples that the previous run was holding. Must be called before any series is opened. */
   async resume(log: JournalLog): Promise<void> {
     const { appender, sources, journal, elect } = this.#deps
     const timelines = new Map<Source, Timeline>()
@@ -89,11 +92,12 @@ export class PairWriter {
       return handle
     })
     for (const source of timelines.keys()) timelines.set(source, journal.timelines.get(source.key) ?? noTimeline)
-    // Those that were elected already may not have reached the log
+    // Samples that were already elected may not have reached the shards' log, so they are held again too.
     const sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
     this.#sort(samples, timelines, sorted, 'held')
     this.#holdAgain(sorted.elected, timelines)
-    // The elected server never sends a target again that has ended, but its partner's backlog may
+    // Remind the election of all stored timelines. For a target that has ended, the elected server sends no further
+    // claim that would do so, but the partner's backlog may still contain the target.
     const reminders = [...journal.timelines].flatMap(([key, known]) =>
       known.terms.length === 0 ? [] : [reminderOf(key, known)],
     )
@@ -156,7 +160,10 @@ export class PairWriter {
     await this.#deps.journal.close()
   }
 
-  /** Adds to the claims what the election may have forgotten. */
+  /**
+   * Runs the election. Each claim is extended by what the election may have forgotten: the times of the held samples,
+   * and the last known timeline.
+   */
   async #elect(claims: ReadonlyMap<Source, Claim>): Promise<ReadonlyMap<Source, Timeline>> {
     const { elect, journal } = this.#deps
     const results = await elect(
@@ -170,7 +177,7 @@ export class PairWriter {
     return new Map(claims.keys().map((source, i) => [source, results[i]!]))
   }
 
-  /** Runs a task once its input is there and all earlier tasks have started their appends. */
+  /** Runs a task once its input is available and all earlier tasks have started their appends. */
   async #inOrder<T, R>(input: Promise<T>, task: (input: T) => R): Promise<Awaited<R>> {
     const started = Promise.all([input, this.#lastStarted]).then(([value]) => ({ result: task(value) }))
     this.#lastStarted = started.catch(() => {}) // the caller gets the error
@@ -188,8 +195,9 @@ export class PairWriter {
   }
 
   /**
-   * Distributes samples by their roles. Those that were held are in the log as the standby's already, except for
-   * staleness markers.
+   * Distributes samples into `elected` and `standby` by their roles, and holds the undecided ones.
+   * @param age `new` for the samples of a request, `held` for held samples, and `overdue` for held samples that can
+   * wait no longer. Held samples other than staleness markers are already in the log as standby samples.
    */
   #sort(
     samples: WriteColumns,
@@ -216,8 +224,8 @@ export class PairWriter {
         ? placeMarker(timeline, own.replica, timeMs)
         : null
       let role = marker?.role ?? roleOfSample(timeline, own.replica, timeMs)
-      // Failed scrapes do not cover a backlog. A held sample stays out, because another node may have dropped its
-      // marker already
+      // If the elected server could not reach the target at this time, the standby's backlog fills the gap. That does
+      // not apply to a held sample, because another node may already have dropped the staleness marker that follows it.
       if (role === 'standby' && age === 'new' && marker === null && isUnreached(timeline, timeMs)) role = 'elected'
       if (role === 'undecided') {
         const isHeld = age !== 'overdue' && this.#heldSize < this.#deps.heldMax
@@ -225,10 +233,12 @@ export class PairWriter {
           this.#hold(own, samples, i, timeMs, marker !== null, timeline).overdueAtMs =
             nowMs + 2 * failoverMs(timeline.stepMs)
         if (isHeld && marker !== null) continue
-        // The last samples of a dropped target would revive series that the leader has ended a little earlier
+        // Overdue samples are elected, except the last samples of a dropped target: they would revive series that the
+        // leader has ended a little earlier.
         role = age === 'overdue' && (marker !== null || !timeline.hasEnded) ? 'elected' : 'standby'
       }
-      // The start zero of a standby that is ahead would put the next samples of the elected server out of order
+      // A start zero (a synthetic 0 at a counter's start time) is written only together with an elected sample. That of
+      // a standby that is ahead would put the next samples of the elected server out of order.
       if (role === 'elected' && lastZero === i - 1) copyEntry(samples, lastZero, into.elected)
       if (role === 'elected' || age === 'new' || marker !== null) copyEntry(samples, i, into[role], marker?.timeMs)
     }
@@ -272,7 +282,7 @@ export class PairWriter {
     this.#sort(samples, undecided, { elected: new WriteColumns(8), standby: new WriteColumns(8) }, 'held')
   }
 
-  /** Appends or drops the held samples on which these timelines decide. */
+  /** Appends or drops the held samples whose role these timelines now decide. */
   async #resolveHeld(
     timelines: ReadonlyMap<Source, Timeline>,
     overdue: ReadonlySet<Source>,
@@ -283,7 +293,8 @@ export class PairWriter {
     for (const [source, timeline] of timelines) {
       this.#deps.journal.setTimeline(source.key, recentPart(timeline))
       const held = this.#held.get(source)
-      // The many requests of one large scrape must not each go through the earlier ones
+      // Skip the held samples if the timeline has not advanced. Otherwise each of the many requests of one large scrape
+      // would go through the samples of all earlier requests.
       if (held === undefined || (endOf(timeline) === held.endMs && !overdue.has(source))) continue
       this.#held.delete(source)
       this.#heldSize -= held.size
@@ -316,8 +327,8 @@ export class PairWriter {
   }
 
   /**
-   * Looks after held samples whose server has stopped, or sends to other nodes now. Markers are urgent, because queries
-   * fail without.
+   * Resolves held samples that no request will resolve, because their server has stopped or now sends to other nodes.
+   * Staleness markers are resolved at every poll, not only when overdue, because queries fail without them.
    */
   async #poll(nowMs: number): Promise<void> {
     const due: Source[] = []
@@ -369,7 +380,10 @@ export class PairWriter {
   }
 }
 
-/** Copies a float, or a histogram, which are numbered after the floats. @param timeMs replaces its time. */
+/**
+ * Copies one sample. `entry` indexes the floats first, and the histograms after them.
+ * @param timeMs replaces the sample's time.
+ */
 function copyEntry(from: WriteColumns, entry: number, into: WriteColumns, timeMs?: number): void {
   if (entry >= from.length) {
     const sample = from.histograms[entry - from.length]!

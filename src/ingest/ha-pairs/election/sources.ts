@@ -1,6 +1,7 @@
 // Groups the open series of HA pairs by their source: one target, as one server sends it. Remote write does not say
-// which labels are a target's, so the usual names count. Either mistake is tolerable: the parts of a divided target
-// prefer the same server, and where targets are mixed, the storage lets each series fail over on its own.
+// which labels identify a target, so the commonly used label names are taken. Both possible mistakes are tolerable. If
+// one target is taken for several, its parts still prefer the same server. If several targets are taken for one, the
+// storage lets each series fail over on its own.
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { growTo } from '../../../core/base/grow-column.ts'
 import { limits } from '../../../core/base/limits.ts'
@@ -14,6 +15,7 @@ import type { WriteColumns } from '../../../../protocols/remote/write-columns.ts
 import type { Claim, Probe, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 import { upRanks } from './target-election.ts'
 
+/** `handles` is the number of open series that belong to the source. */
 export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
 
 const siteNames = [
@@ -36,6 +38,7 @@ export class Sources {
   readonly #byKey = new Map<string, Source>()
   readonly #byHandle: (Source | null)[] = []
   readonly #description = new ByteWriter(1024)
+  /** By handle: the rank of the series, a hash of its labels (see `upRanks`). */
   #ranks = new Uint32Array(0)
 
   constructor(replicaLabels: readonly string[]) {
@@ -47,7 +50,10 @@ export class Sources {
     return handle < this.#byHandle.length ? (this.#byHandle[handle] ?? null) : null
   }
 
-  /** @param sent the canonical labels with replica labels. @param tagged the same with a replica tag instead. */
+  /**
+   * @param sent the canonical labels as they were sent, with the replica labels.
+   * @param tagged the same labels, with a replica tag in place of the replica labels.
+   */
   add(handle: SeriesHandle, scope: Scope | null, sent: Uint8Array, tagged: Uint8Array): void {
     this.#add(handle, tagged, scope === null ? '' : this.#tenantOf(scope, sent), () => {
       const labels = decodeLabels(sent)
@@ -59,8 +65,8 @@ export class Sources {
   }
 
   /**
-   * What `reopen` needs of a series: its tenant and replica in the form of a label, then `tagged`. Valid until the next
-   * call.
+   * Serializes a series for `reopen`: its tenant and replica, encoded like one label, followed by `tagged`. The result
+   * is valid until the next call.
    */
   describe(handle: SeriesHandle, tagged: Uint8Array): Uint8Array {
     const { tenant, replica } = this.#byHandle[handle]!
@@ -97,6 +103,7 @@ export class Sources {
     }
     const keyOf = (target: number): string => `${target} ${taggedReplica(tagged, 0)} ${tenant}`
     let target = (high >>> 12) * 2 ** 32 + (low >>> 0)
+    // Above the limit, all further targets of a server share one source.
     if (this.#byKey.size >= 2 * limits.pairTargetsMax && !this.#byKey.has(keyOf(target))) target = 0
     const key = keyOf(target)
     let source = this.#byKey.get(key)
@@ -111,8 +118,8 @@ export class Sources {
   }
 
   /**
-   * The labels of a series that its scope restricts. A scope may allow several tenants, and `extra_label` may set the
-   * replica label.
+   * Identifies the tenant of a series by the values of the labels that its scope restricts. The scope alone would not
+   * do, because it may allow several tenants. Replica labels are left out, because `extra_label` may set them.
    */
   #tenantOf({ matchers }: Scope, sent: Uint8Array): string {
     const restricted = matchers.filter(({ name }) => !this.#replicaLabels.includes(name))
@@ -134,7 +141,7 @@ export class Sources {
     const drafts = new Map<Source, ClaimDraft>()
     let draft: ClaimDraft | undefined
     const add = (handle: SeriesHandle, timeMs: number, value: number): void => {
-      // A start zero is no scrape
+      // A start zero is synthetic, so its time is not that of a scrape.
       if (zeros?.get(handle)?.has(timeMs)) return
       const source = this.#byHandle[handle]!
       if (draft?.source !== source) draft = drafts.get(source)
@@ -148,8 +155,8 @@ export class Sources {
 }
 
 /**
- * A claim without samples, which only passes on the last timeline of the source with this key. The timeline must have a
- * term.
+ * Builds a claim without samples, whose only purpose is to tell the election the last timeline of the source with this
+ * key. The timeline must have at least one term.
  */
 export function reminderOf(key: string, known: Timeline): Claim {
   const [target, , ...tenant] = key.split(' ')

@@ -1,55 +1,62 @@
-// Elects the server of an HA pair for one target. Only the leader's scrapes extend the terms (terms.ts); the newer
-// scrapes of the others wait. Another server becomes the leader
-//   - when it is far ahead, because the leader is down or slow. Its term begins with the scrapes that have waited, so
-//     there is no gap;
+// Elects the server of an HA pair for one target. The scrapes of the elected server, the leader, extend the terms
+// (terms.ts). Newer scrapes of the other servers wait for a decision. Another server becomes the leader
+//   - when it is far ahead, because the leader is down or slow. Its term begins with its waiting scrapes, so there is
+//     no gap;
 //   - when it reaches the target and the leader does not;
 //   - when the pair prefers it (elections.ts) and it has caught up, so that all targets of a healthy pair come from one
 //     server.
-// A time between two terms goes to the first backlog that has it.
+// A gap between two terms is given to the first server whose backlog has scrapes in it.
+// A step is the target's scrape interval (../timing.ts).
 import { limits } from '../../../core/base/limits.ts'
 import { coverStepMs, failoverMs, nextShortestMs, nextStepMs, unknownStepMs } from '../timing.ts'
 import { endOf, mergeTerm, termAt, termsMax } from './terms.ts'
 import type { Claim, Probe, Term, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 
-/** What an election shares with those for the pair's other targets. */
+/** The state that an election shares with the elections for the other targets of the same pair. */
 export interface Pair {
   /**
-   * Called with a leader that has failed, and the time at which its next scrape was due.
-   * @param wasSending false if it never had the target, or has dropped it.
+   * Reports that the leader has failed. `dueMs` is the time at which its next scrape was due.
+   * @param wasSending false if the leader never had the target, or has dropped it.
    */
   fail(replica: string, dueMs: number, wasSending: boolean): void
   prefers(replica: string, other: string): boolean
 }
 
-/** A rank is a hash of a series' labels. Those below this number belong to `up`, which every scrape has. */
+/**
+ * A rank is a hash of a series' labels. The series with the lowest rank in a claim is its probe, from which the
+ * election learns the step. Ranks below this number belong to `up`, which every scrape has, so it is preferred.
+ */
 export const upRanks = 2 ** 29
 
 const failuresMax = 8
 const waitingMax = 1_024
-/** Scrapes that are further apart belong to different terms, so that the partner's backlog can fill the gap. */
+/** Scrapes that are more steps apart belong to different terms, so that the partner's backlog can fill the gap. */
 const gapSteps = 2.5
 /**
- * The distances that a term keeps from the previous and the next one of another server. See
- * src/ingest/ha-pairs/series-rule.ts.
+ * The minimum distances, in steps, that a term keeps after the previous term and before the next term of another
+ * server. See src/ingest/ha-pairs/series-rule.ts.
  */
 const afterSteps = 0.5
 const beforeSteps = 0.6
-/** A server that is so far behind another is forgotten, because servers may get a new name with every start. */
+/** A server that is this far behind another is forgotten, because servers may get a new name with every start. */
 const forgetMs = 6 * 3_600_000
 
+/** What the election knows about one server. */
 class Candidate {
-  /** Times beyond the last term, ascending. */
+  /** The times of its scrapes after the end of the last term, ascending. */
   waiting: readonly number[] = []
+  /** The time of its newest sample, staleness markers included. */
   newestMs = -Infinity
+  /** The time of its newest sample that is not a staleness marker. */
   sampleMs = -Infinity
   /**
-   * Since when the server has scraped without interruption. It sends staleness markers only for series that it has seen
-   * since.
+   * The time since which the server has scraped without interruption. It sends staleness markers only for series that
+   * it has seen since then.
    */
   steadyFromMs = -Infinity
   probeRank = Infinity
   probeMs = -Infinity
-  /** Whether the scrapes from `sameFromMs` to `probeMs` have succeeded. */
+  /** Whether the scrapes from `sameFromMs` to `probeMs`, the probe's newest sample, all succeeded or all failed. */
   isUp = true
   sameFromMs = -Infinity
   /** The server cannot reach the target, although another one can. */
@@ -67,8 +74,8 @@ export class TargetElection {
   #failures: Timeline['failures'] = []
   #leader: string
   /**
-   * Adopted terms may be out of date, so the wait for their leader begins anew, with the next samples. Null until these
-   * arrive.
+   * Terms that were adopted from a receiver may be out of date, so the wait for their leader restarts at this time,
+   * which is that of the next samples. Null until those samples arrive.
    */
   #resumedMs: number | null = -Infinity
   #learnedStepMs = 0
@@ -85,7 +92,7 @@ export class TargetElection {
   }
 
   claim(claim: Claim, pair: Pair): Timeline {
-    // Terms from a clock that was far ahead are given up
+    // Known terms that lie far in the future come from a wrong clock, and are ignored.
     if (claim.known && endOf(claim.known) < claim.times.at(-1)! + limits.backlogMsMax) this.#adopt(claim.known)
     this.#resumedMs ??= claim.sampleMs
     const candidate = this.#note(claim)
@@ -109,6 +116,7 @@ export class TargetElection {
     return { terms, failures: this.#failures, stepMs: this.#stepMs, hasEnded: candidate.hasEnded }
   }
 
+  /** Merges a receiver's last result, which may have terms that this election has lost in a restart. */
   #adopt(known: Timeline): void {
     if (endOf(known) > endOf({ terms: this.#terms })) {
       this.#leader = known.terms.at(-1)!.replica
@@ -160,8 +168,8 @@ export class TargetElection {
         candidate.steadyFromMs = timeMs
       }
     }
-    // A target that goes down or comes up is seen so by one server first. Only a failure between two successes of
-    // another one counts.
+    // When a target goes down or comes up, one server sees it first. So a server counts as cut off only if its failure
+    // lies between two successful scrapes of another server.
     for (const failed of this.candidates.values()) {
       if (failed.isUp) continue
       for (const { probeRank, isUp, sameFromMs, probeMs } of this.candidates.values())
@@ -187,8 +195,8 @@ export class TargetElection {
   #isPreferred(replica: string, candidate: Candidate, endMs: number, pair: Pair): boolean {
     const isLeaderCutOff = this.candidates.get(this.#leader)?.isCutOff ?? false
     if (candidate.isCutOff === isLeaderCutOff ? !pair.prefers(replica, this.#leader) : candidate.isCutOff) return false
-    // Less than the lag of a failure, so that a server that has only just caught up does not lose the target again at
-    // once
+    // The allowed lag is less than the lag that counts as a failure, so that a server that has only just caught up does
+    // not lose the target again at once.
     const lagMsMax = ((failoverMs(this.#stepMs) - this.#stepMs) * 2) / 3
     return candidate.steadyFromMs <= endMs && candidate.sampleMs >= endMs - lagMsMax
   }
@@ -202,7 +210,7 @@ export class TargetElection {
     candidate.waiting = candidate.waiting.filter((timeMs) => timeMs > endMs).slice(-waitingMax)
   }
 
-  /** Adds a time to the server's terms, unless those of another one are too close. */
+  /** Adds a scrape time to the server's terms, unless a term of another server is too close to it. */
   #cover(replica: string, timeMs: number): void {
     const terms = this.#terms
     const index = termAt(terms, timeMs)
@@ -212,7 +220,7 @@ export class TargetElection {
     const sinceSteps = (timeMs - (previous?.toMs ?? -Infinity)) / stepMs
     const untilSteps = ((next?.fromMs ?? Infinity) - timeMs) / stepMs
     if (sinceSteps <= (previous?.replica === replica ? 0 : afterSteps)) return
-    // One scrape before the first term is no backlog: this server has only reached a new target first
+    // A single scrape before the first term is not a backlog: this server merely reached a new target first.
     if (next?.replica !== replica && untilSteps < (previous === undefined ? 1.1 : beforeSteps)) return
     const joinsPrevious = previous?.replica === replica && sinceSteps <= gapSteps
     const joinsNext = next?.replica === replica && untilSteps <= gapSteps

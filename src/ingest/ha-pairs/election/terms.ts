@@ -1,5 +1,6 @@
-// The result of an election: which server of an HA pair supplies a target at which time. Times are those of samples,
-// not of their arrival, so all series of a scrape are treated alike, whenever and wherever they arrive.
+// The result of an election: a timeline of terms. A term is a range of time in which one server of an HA pair supplies
+// a target. Times are those of the samples, not of their arrival, so all series of a scrape are treated alike, whenever
+// and wherever they arrive.
 //
 //   a       ● ● ● ●             ● ● ● ● ●
 //   b        ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
@@ -37,6 +38,7 @@ export function isUnreached(timeline: Timeline, timeMs: number, marginMs = 0): b
   return false
 }
 
+/** The end of the last term; −Infinity if there is none. */
 export function endOf({ terms }: Pick<Timeline, 'terms'>): number {
   return terms[terms.length - 1]?.toMs ?? -Infinity
 }
@@ -57,7 +59,7 @@ export function isSameTimeline(a: Timeline, b: Timeline): boolean {
   return a.stepMs === b.stepMs && areSame(a.terms, b.terms) && areSame(a.failures, b.failures)
 }
 
-/** Adds a term of another election to sorted terms, as far as these leave room for it. */
+/** Adds a term from another election to the sorted `terms`, shortened so that it does not overlap them. */
 export function mergeTerm(terms: Term[], { replica, fromMs, toMs }: Term): void {
   const index = termAt(terms, toMs)
   const own = terms[index]
@@ -69,9 +71,10 @@ export function mergeTerm(terms: Term[], { replica, fromMs, toMs }: Term): void 
 }
 
 /**
- * A server sends a staleness marker only once, possibly with a scrape that is skipped between two terms. The series
- * would then overlap its successor for five minutes. So such a marker moves to just before the later term, where a
- * sample of that term can still follow it.
+ * Returns the role of a staleness marker, and the time at which it is stored.
+ * A server sends a marker only once, possibly with a scrape that falls between two terms and is skipped. The ended
+ * series would then overlap its successor in queries for five minutes. So such a marker is moved to just before the
+ * later term, where a sample of that term can still follow it.
  */
 export function placeMarker(
   timeline: Timeline,
@@ -85,7 +88,8 @@ export function placeMarker(
   const current = terms[index]
   const next = terms[index + 1]
   if (current === undefined) return { role, timeMs }
-  // After failed scrapes, a server does not know the series that its partner has supplied meanwhile
+  // After failed scrapes, the elected server does not know the series that its partner has supplied meanwhile, so only
+  // the partner's marker can end them.
   if (isUnreached(timeline, timeMs, 2 * stepMs)) return { role: 'elected', timeMs }
   // Of two scrapes at nearly the same time, the earlier one may have seen the later state
   const isAtEnd = timeMs > current.toMs - stepMs / 2
