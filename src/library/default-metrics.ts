@@ -1,4 +1,5 @@
-// Metrics of a program on Node, with the names in dashboards: those of prom-client and of Prometheus' own libraries.
+// The default metrics of a Node process. They have the names that dashboards expect: those of prom-client and of
+// Prometheus' own libraries.
 import { monitorEventLoopDelay, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import type { MetricRegistry } from './client/registry.ts'
@@ -103,7 +104,7 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
   }
 }
 
-/** Adds what keeps the event loop alive, by type. */
+/** Adds a gauge that counts the resources keeping the event loop alive, by type. */
 function activeResources(registry: MetricRegistry): void {
   const types = (): Map<string, number> => {
     const counts = new Map<string, number>()

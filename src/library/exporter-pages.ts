@@ -49,7 +49,8 @@ export function exporterSurface({
       onError(error)
     },
   })
-  // An exporter has no access file. Users of its web configuration apply to all routes.
+  // An exporter has no access file, so no route needs a right. If its web configuration has users, all routes require
+  // one
   const get = (path: string, handler: Route['handler']): Route => ({
     methods: ['GET', 'HEAD'],
     path,

@@ -54,7 +54,7 @@ export type ExporterOptions<F extends readonly FlagSpec[] = readonly []> = Reado
 
 export type RunningExporter = Readonly<{ addresses: readonly string[]; registry: Registry; close: () => Promise<void> }>
 
-/** Starts with this command line. Rejects if it cannot listen at an address or read a file. */
+/** Starts an exporter with the arguments `argv`. Rejects if it cannot listen at an address or read a file. */
 export async function startExporter<const F extends readonly FlagSpec[] = readonly []>(
   options: ExporterOptions<F>,
   argv: readonly string[],

@@ -1,4 +1,4 @@
-// Answers scrapes. Can be used with any server of Node. Source of the options: client_golang prometheus/promhttp.
+// An HTTP handler that answers scrapes, for any Node server. Source of the options: client_golang prometheus/promhttp.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { promisify } from 'node:util'
 import zlib from 'node:zlib'
@@ -21,8 +21,8 @@ export type HandlerOptions = Readonly<{
   /** Limit of simultaneous scrapes. Further ones are answered with 503. 0, the default: no limit. */
   requestsMax?: number
   /**
-   * Collectors that take longer are left out.
-   * If Prometheus waits for a shorter time, that counts. 0, the default: as long as Prometheus waits.
+   * Collectors that take longer are left out. A shorter scrape timeout of Prometheus takes precedence. 0, the default:
+   * only the scrape timeout applies.
    */
   timeoutMs?: number
   /** Formats in addition to text. All by default. */
@@ -194,7 +194,7 @@ function startTimer(
   return ms === Infinity ? undefined : setTimeout(() => limit.abort(), Math.min(ms, 2 ** 31 - 1))
 }
 
-/** The first encoding that the client accepts. The cheapest comes first. */
+/** The first of `encoders` that the client accepts, which is the cheapest; null if it accepts none. */
 function encodingOf(accept: string): string | null {
   const taken = new Map(
     accept.split(',').map((part) => {

@@ -84,7 +84,8 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
   }
 
   /**
-   * A registry with the sums of lists from `getMetricsAsJSON`, or with other results if metrics have an `aggregator`.
+   * Combines lists from `getMetricsAsJSON` into one registry. Values are summed, unless a metric has another
+   * `aggregator`.
    */
   static aggregate<T extends RegistryContentType>(lists: readonly MetricObject[][], contentType?: T): Registry<T> {
     const whole = new Registry(contentType)

@@ -74,7 +74,7 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
     this.help = config.help
     this.labelNames = config.labelNames ?? config.labels ?? []
     this.aggregator = config.aggregator ?? 'sum'
-    // As a property, it overrides the method of a subclass
+    // Assigned only if given, because the property would hide the `collect` method of a subclass
     if (config.collect !== undefined) this.collect = config.collect
     this.hasExemplars = config.enableExemplars ?? false
     this.instrument = make(new Desc(kind, { name: config.name, help: config.help, labels: this.labelNames }, true))
@@ -187,7 +187,7 @@ export type ObserverSeries<T extends string> = {
   startTimer: () => (labels?: LabelValues<T>) => number
 }
 
-/** In prom-client, the methods of a series work without `this`. */
+/** Lets the methods of a series work without `this`, as they do in prom-client. */
 function bound<T extends string>(series: ObserverSeries<T>): ObserverSeries<T> {
   return { observe: (value) => series.observe(value), startTimer: () => series.startTimer() }
 }
@@ -230,7 +230,7 @@ export class Histogram<T extends string = string> extends PromMetric<T, Histogra
   }
 }
 
-/** Allowed errors that keep a summary small, and the outer quantiles exact. */
+/** The allowed error of a quantile: large in the middle to keep a summary small, and small for the outer quantiles. */
 const errorOf = (quantile: number): number => Math.min(quantile, 1 - quantile) / 10
 
 export class Summary<T extends string = string> extends PromMetric<T, SummaryMetric> {

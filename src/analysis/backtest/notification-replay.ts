@@ -31,7 +31,7 @@ import type { Posting } from './rule-replay.ts'
 /** How alerts get from rules to receivers. */
 export type Routing = Readonly<{
   config: AlertmanagerConfig
-  /** Replace those of the configuration. */
+  /** If given, these replace the receivers of `config`. */
   receivers?: readonly ReceiverOutline[]
   /** The configurations that were saved by the API, by their owners. */
   saved?: ReadonlyMap<string, AlertmanagerConfig>
@@ -48,7 +48,7 @@ export type NotificationReplay = Readonly<{
   startMs: number
   endMs: number
   routing: Routing
-  /** Of all alerts, with their labels as sent. */
+  /** What the rules have sent, both the backtested and the other ones. The labels are those after relabelling. */
   postings: readonly Posting[]
   /** The alerts of the backtest. Notifications without any of them do not count. */
   own: readonly Labels[]
@@ -117,7 +117,7 @@ export async function replayNotifications(
 type CountingReceiver = Receiver &
   Readonly<{ counts: { readonly integration: string; notifications: number; resolved: number } }>
 
-/** Stand-ins for the integrations of a receiver. */
+/** Stand-ins for the integrations of a receiver. They count the notifications, and append the earliest to `first`. */
 function countingReceivers(
   options: ReceiverOutline,
   clock: Clock,
@@ -150,7 +150,7 @@ function countingReceivers(
         counts,
         async send(notification) {
           if (notification.alerts.some(({ labels }) => ownKeys.has(labelsKey(labels)))) count(notification)
-          // A real notification ends after its flush, which decides at which later flush `repeat_interval` is over
+          // Take 1 ms, as a real notification ends after its flush. That decides at which flush `repeat_interval` ends.
           await clock.sleep(1)
           return { kind: 'sent' }
         },

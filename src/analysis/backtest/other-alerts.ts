@@ -1,5 +1,5 @@
-// The alerts of other rules also decide about the notifications of a backtest: they share groups with its alerts, or
-// inhibit them. What they sent is reconstructed from the stored series ALERTS.
+// Reconstructs what other rules have sent to the Alertmanager, from the stored series ALERTS. Their alerts affect the
+// notifications of a backtest, because they share groups with its alerts or inhibit them.
 import { matchesAll } from '../../alerting/alertmanager/matching/matchers.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
@@ -17,12 +17,12 @@ export type OtherAlertsQuery = Readonly<{
   /** Whether a stored alert is from a rule that the backtest replaces. */
   isReplaced: (labels: Labels) => boolean
   routing: Routing
-  /** The evaluation interval of an alert with a single sample. */
+  /** The evaluation interval to assume if an alert has too few samples to show its own. */
   intervalMs: number
   resendDelayMs: number
 }>
 
-/** `sent`: the labels that the Alertmanager gets. */
+/** `series` is the alert's series in ALERTS, `sent` the labels that the Alertmanager gets, and `samples` a count. */
 type StoredAlert = Readonly<{ series: Labels; sent: Labels; samples: number }>
 
 const storedAlertsMax = 20_000
@@ -117,7 +117,8 @@ async function sampleTimes(
 }
 
 /**
- * An alert is sent when it begins to fire, at the first evaluation without it, and from then on repeatedly as resolved.
+ * Derives the postings of an alert from the times of its samples. An alert is sent when it begins to fire. From the
+ * first evaluation without it, it is sent repeatedly as resolved.
  */
 function* postingsOf(labels: Labels, times: readonly number[], query: OtherAlertsQuery): Generator<Posting> {
   const rule = labelValue(labels, 'alertname')

@@ -1,4 +1,5 @@
-// Runs one alerting rule over past evaluation times, with the class that a server uses, and records what its alerts do.
+// Runs one alerting rule over past evaluation times ("slots"), with the class that a server uses. Records the periods
+// in which its alerts were active, and what it would have sent to the Alertmanager.
 import { outgoing } from '../../../actors/rule-group/outgoing-alert.ts'
 import type { AlertPeriod, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
@@ -29,6 +30,7 @@ export type ScheduledRule = Readonly<{
 
 /** An alert as it was sent to the Alertmanager at `atMs`. The alerts of one `rule` and time are sent in one request. */
 export type Posting = {
+  /** Only compared by identity, to find the postings of the same rule. */
   readonly rule: unknown
   readonly atMs: number
   readonly labels: Labels
@@ -38,7 +40,7 @@ export type Posting = {
 
 type Period = { -readonly [K in keyof AlertPeriod]: AlertPeriod[K] }
 
-/** Lower than for rule files, because everybody who may read can backtest. */
+/** These limits are lower than for rule files, because everybody with read access may run a backtest. */
 const templateLimits: ExpandLimits = {
   ...defaultExpandLimits,
   outputMax: 16 << 10,
@@ -47,14 +49,15 @@ const templateLimits: ExpandLimits = {
   questionsMax: 10,
   timeoutMs: 10_000,
 }
+/** Annotations are expanded only for this many of the alerts that fire. */
 const describedMax = 1_000
 
 export class RuleReplay {
   /** Sorted by time. */
   readonly postings: Posting[] = []
   /**
-   * Without annotations: they do not affect state or routing, and expanding them at every evaluation would take most of
-   * the time.
+   * The rule without its annotations. They affect neither state nor routing, and expanding them at every evaluation
+   * would take most of the time.
    */
   readonly alerting: AlertingRule
   /** The first error of a template; '' if there was none. */
@@ -65,8 +68,9 @@ export class RuleReplay {
   readonly #allowance: Allowance
   readonly #evaluation: Omit<AlertEvaluation, 'timeMs'>
   readonly #alerts = new Map<string, Readonly<{ labels: Labels; periods: Period[] }>>()
-  /** The current period of each active alert, and its last posting. */
+  /** The current period of each active alert. */
   readonly #active = new Map<Alert, Period>()
+  /** The last posting of each firing alert, which `#post` extends. */
   readonly #lastPosting = new Map<Labels, Posting>()
   #evaluations = 0
   #described = 0
@@ -104,6 +108,7 @@ export class RuleReplay {
       await this.#allowance.pace()
       for (const result of results) {
         const slotMs = slots.startMs + this.#evaluations++ * slots.stepMs
+        // Skip an empty result while the rule has no alerts. A result that is a string is an error message.
         if (typeof result !== 'string' && result.labels.length + this.alerting.active.size === 0) continue
         await this.#evaluate(result, slotMs)
         await this.#allowance.pace()
@@ -176,8 +181,8 @@ export class RuleReplay {
   }
 
   /**
-   * Expands the annotations of alerts that have begun to fire, by evaluating the whole rule for the series with their
-   * values.
+   * Adds the value and the annotations to the periods of alerts that have begun to fire. For that, it evaluates the
+   * rule with its annotations, over only the series that have the values of these alerts.
    */
   async #describe(fired: readonly Alert[], { labels, values }: QueryVector, slotMs: number): Promise<void> {
     const wanted = new Set(fired.map(({ value }) => value))

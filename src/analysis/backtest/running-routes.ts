@@ -1,5 +1,5 @@
-// Reads the routes of a running Alertmanager. Only they are parsed, so the rest of its configuration may be of any
-// version.
+// Reads the routing of a running Alertmanager. Of its receivers only names and `send_resolved` are read, so that it may
+// be of any version.
 import { routingOutline } from '../../alerting/alertmanager/routing/outline.ts'
 import { decodeJsonText } from '../../core/base/text-file.ts'
 import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
@@ -8,7 +8,7 @@ import type { Routing } from './notification-replay.ts'
 
 const statusBytesMax = 16 << 20
 
-/** Rejects if the routes cannot be read. @param url that of /api/v2/status or of /api/promhive/routes. */
+/** Rejects if the routes cannot be read. @param url the URL of /api/v2/status or of /api/promhive/routes. */
 export async function runningRoutes(
   url: string,
   client: HttpClient,

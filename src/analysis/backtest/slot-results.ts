@@ -1,6 +1,6 @@
-// The result of a rule's expression at each of its evaluation times. An instant query for each would take minutes for a
-// month, so range queries fetch many of them at once. A range query fails if any of its steps does: it is then divided
-// until the failing steps are known.
+// Fetches the result of a rule's expression at each of its evaluation times. An instant query for each would take
+// minutes for a month, so range queries fetch many at once. A range query fails if any of its steps does, and is then
+// divided until the failing steps are known.
 import { backtestLimits } from '../../core/base/limits.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Expr } from '../../promql/ast.ts'

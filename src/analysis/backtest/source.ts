@@ -16,10 +16,10 @@ export type Series = Readonly<{ labels: Labels; timesMs: ArrayLike<number>; valu
  */
 export type Source = (expr: string, grid: Grid, limit: number) => Promise<readonly Series[]>
 
-/** Asks the server why an expression has no result. Rejects if it cannot say, which only Promhive can. */
+/** Asks the server why an expression has no result. Only Promhive supports this; with other servers it rejects. */
 export type Diagnose = (expr: string, timeMs: number) => Promise<QueryDiagnosis | null>
 
-/** Returns the message of an error that a rule would have got as well, and throws all others. */
+/** Returns the message of an error that would also have failed a real evaluation of the rule. Rethrows all others. */
 export function evaluationFailure(thrown: unknown): string {
   const isOfQuery =
     thrown instanceof PromhiveError && ['PROMQL_EXECUTION', 'QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code)

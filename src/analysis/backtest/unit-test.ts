@@ -1,5 +1,6 @@
-// Writes a file for `promtool test rules` from a time at which a rule fired. Such a test has one sample for each
-// interval, so the stored samples are resampled, and the expected alerts come from running the rule over these.
+// Writes a file for `promtool test rules` that reproduces one time at which a rule fired. Such a test has one sample
+// for each interval, so the stored samples are resampled, and the expected alerts come from running the rule over the
+// resampled ones.
 import { stringify } from 'yaml'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -39,8 +40,8 @@ const queryLimits = { samplesMax: 1_000_000, durationMs: 1_000 }
 const refusal = (why: string): PromhiveError => new PromhiveError('QUERY_LIMIT', `cannot write a unit test: ${why}`)
 
 /**
- * Returns the text of a test for a file `rules.yml` with the rule. Rejects with PromhiveError if the samples make no
- * test.
+ * Returns the text of the test file, which expects the rule in `rules.yml`. Rejects with PromhiveError if no test can
+ * be made from the samples.
  */
 export async function unitTest(
   rule: ScheduledRule,
@@ -63,8 +64,8 @@ export async function unitTest(
   const steps = stepsBefore + 1 + stepsAfter
   if (steps > stepsMax) throw refusal(`it would need ${steps} samples for each series, and the limit is ${stepsMax}`)
   const grid = { startMs: endMs - stepsBefore * stepMs, endMs: endMs + stepsAfter * stepMs, stepMs }
-  // Series that contradict the alert's labels are rarely needed. They are, for example, if the rule compares a series
-  // with all others
+  // First try only the series that agree with the alert's labels, and then all. The others are rarely needed, such as
+  // when the rule compares a series with all others.
   const ofAlert = [...labelPairs(firing.labels)].filter(
     ([name]) => name !== 'alertname' && labelValue(rule.options.labels, name) === '',
   )
@@ -119,8 +120,8 @@ async function testOver(
     externalUrl: isExternal ? server.externalUrl : '',
     resendDelayMs: 0,
   }
-  // Prometheus 2 includes a sample at the very start of a window, and Prometheus 3 does not. If no sample is there,
-  // both pass the test
+  // Prometheus 2 includes a sample at the very start of a window, and Prometheus 3 does not. So that both pass the
+  // test, samples are 1 ms closer together than evaluations, and none falls on such a start.
   const hasWindows = nodesOf(rule.expression.expr).some(({ kind }) => kind === 'matrix') && stepMs > 1
   const sampleMs = hasWindows ? stepMs - 1 : stepMs
   const inputs = stored.map((series) => (hasWindows ? { ...series, values: series.values.with(0, null) } : series))

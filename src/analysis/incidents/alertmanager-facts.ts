@@ -1,6 +1,6 @@
-// Records what the embedded Alertmanager knows: the alerts that other programs post, and for all alerts who was
-// notified and what muted them. An alert of an own rule names its incident in its origin, whatever relabelling has made
-// of its labels.
+// Adds to the incidents what the embedded Alertmanager knows: the alerts that other programs post, and for all alerts
+// who was notified and what muted them. An incident is the record of one alert from its start to its end. An alert of
+// one of the server's rules identifies its incident by its `origin`, however it was relabelled.
 import { detailRanks, type IncidentEnd, type RecordedEvent } from '../../../protocols/bus/incident-records.ts'
 import { isResolved, type Alert } from '../../alerting/alertmanager/alerts/alert.ts'
 import { hasEnded, versionOf } from '../../alerting/alertmanager/alerts/versions.ts'
@@ -82,7 +82,7 @@ export class AlertmanagerFacts {
     }
   }
 
-  /** All nodes record the same event, because it has none of their clocks. */
+  /** Records that a silence applies. The event uses no node's clock, so all nodes record an identical one. */
   #silenced(entry: IndexEntry, alert: Alert, silence: Silence): void {
     const acknowledgement = acknowledgementOf(silence)
     if (acknowledgement !== null && !covers(acknowledgement, alert)) return
@@ -138,7 +138,10 @@ export class AlertmanagerFacts {
     }
   }
 
-  /** Each flush finds the same again, so only the first is recorded. An incident that has ended gets none. */
+  /**
+   * Records the inhibitions and time intervals that mute firing alerts. Every flush reports them again, so each cause
+   * is recorded only once.
+   */
   *suppressed({ atMs, inhibited, muted, mutedBy }: GroupSnapshot, alerts: readonly Alert[]): Steps {
     const events = new Map<string, RecordedEvent>()
     for (const { alert, by } of inhibited) events.set(alert.key, { kind: 'inhibited', atMs, by: by.source.labels })
@@ -155,7 +158,7 @@ export class AlertmanagerFacts {
     amend(this.#deps.store, entry, ({ events }) => (isKnown(events) ? null : { events: [event] }))
   }
 
-  /** Creates the incident if it is new, or if the facts of the node that evaluates its rule have yet to arrive. */
+  /** Finds the incident of an alert. Creates it if it is new, or has yet to arrive from the node that has its rule. */
   #incidentOf(alert: Alert): IndexEntry | undefined {
     const { store, tenantLabel } = this.#deps
     const { origin, identity } = alert
@@ -182,9 +185,10 @@ export class AlertmanagerFacts {
   }
 
   /**
-   * The incident of an alert that names none. As in the Alertmanager, updates whose times overlap are the same
-   * incident. If the servers of an HA pair have posted to different nodes at the same time, each has begun one, and the
-   * earlier one continues.
+   * Finds the incident of an alert that does not identify one by `origin.beganAtMs`. As in the Alertmanager, updates
+   * whose times overlap are the same incident. If the servers of an HA pair have posted to different nodes at the same
+   * time, each node has begun an incident. The earlier one then continues, and the later one is marked as its
+   * duplicate.
    */
   #overlapping(hash: string, alert: Alert, source: 'posted' | 'rule'): IndexEntry | undefined {
     const { store, isCurrent } = this.#deps
@@ -207,8 +211,8 @@ export class AlertmanagerFacts {
 }
 
 /**
- * An alert that is posted with only an end has that as its start too. It fires from its arrival, like any whose start
- * is in the future.
+ * When an alert began to fire. An alert that is posted with only an end has that as its start too. Such an alert counts
+ * as firing from its arrival, like any whose start is in the future.
  */
 function firedMsOf({ startsAt, endsAt, updatedAtMs, origin }: Alert): number {
   const isSendersTime = origin !== undefined || (startsAt.ms < endsAt.ms && startsAt.ms <= updatedAtMs + skewMsMax)
@@ -219,13 +223,17 @@ function endOf(alert: Alert): IncidentEnd | null {
   return hasEnded(alert) ? { reason: alert.hasExpired === true ? 'expired' : 'resolved', atMs: alert.endsAt.ms } : null
 }
 
-/** An update from before the end comes from a node that is behind. A rule reopens its incidents itself. */
+/**
+ * Whether a firing alert reopens its ended incident. An update from before the end does not, because it comes from a
+ * node that is behind. The incidents of rules (with a `ruleKey`) are reopened only by their rule.
+ */
 function mustReopen({ endMs, traits }: IndexEntry, alert: Alert): boolean {
   return endMs !== null && traits.ruleKey === '' && (traits.endReason === 'unknown' || versionOf(alert) > endMs)
 }
 
 /**
- * The expiry of a rule's alert proves nothing: after a change of the external labels, it goes on under the new ones.
+ * Whether the end of an alert ends its incident. For a rule's alert, only a resolution does, and no expiry: after a
+ * change of the external labels, the alert expires under the old labels and continues under the new ones.
  */
 function mustEnd({ endMs, traits }: IndexEntry, { reason }: IncidentEnd): boolean {
   return (endMs === null || traits.endReason === 'unknown') && (reason === 'resolved' || traits.ruleKey === '')

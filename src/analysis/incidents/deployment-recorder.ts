@@ -4,8 +4,9 @@
 // hours are done: after a start, all hours with incidents are examined again, a few in each round. That also covers
 // downtimes, and incidents that were recorded without deployments.
 //
-// An incident is the record of one alert from its start to its end. A deployment is a change of a target's version.
-// "Around" an incident are its first hour with some time before it, and some time before and after its end.
+// An incident is the record of one alert from its start to its end. A deployment is a change of a target's version. The
+// ranges "around" an incident are its first hour with some time before it, and some time before and after its end
+// (`rangesAround`).
 import type { RecordedDeployment } from '../../../protocols/bus/incident-records.ts'
 import { isRelated, isSameEvent, rangesAround } from '../../../protocols/http/target-events.ts'
 import { messageOf } from '../../core/base/errors.ts'

@@ -1,15 +1,15 @@
-// Chooses the incidents that must go when the record is too large. The tenants that take the most space lose some, and
-// there the rules that take the most lose their oldest, so a flapping rule pushes out nobody else. Alerts that never
-// fired count as a rule of their own.
+// Chooses the incidents to evict when the store is too large. The tenants that take the most space lose some. Within
+// such a tenant, the rules that take the most lose their oldest, so a flapping rule pushes out nobody else. The alerts
+// of a rule that never fired count as a separate rule.
 //
-// The choice is a floor for each group: its incidents that ended until then are gone. Nodes exchange floors and keep
-// the highest. A list of evicted ids would grow without bound, and without either, nodes would fetch evicted incidents
-// from each other for ever.
+// The choice is expressed as a "floor" for each group (a tenant or one of its rules): a time such that the group's
+// incidents that ended until then are evicted. Nodes exchange floors and keep the highest. A list of evicted ids would
+// grow without bound, and without either, nodes would fetch evicted incidents from each other for ever.
 import { sizeOf, type IndexEntry, type Traits } from './incident-index.ts'
 
 /**
- * If rules with no more incidents than this fill the record, their tenant loses its oldest. That bounds the number of
- * floors.
+ * A rule's own floor always leaves it this many incidents. If that does not free enough, the whole tenant loses its
+ * oldest instead. This bounds the number of floors.
  */
 const keptPerRule = 10
 
@@ -19,7 +19,7 @@ export type Evictable = Readonly<{
   endMs: number | null
 }>
 export type Floors = ReadonlyMap<string, number>
-/** Without a name, it is the whole tenant. */
+/** The incidents to which a floor applies. Without `name`, these are all of the tenant's. */
 export type FloorGroup = readonly [tenant: string, name?: string, hasFired?: boolean]
 type GroupKeys = Readonly<{ tenant: string; fired: string; cleared: string }>
 

@@ -25,7 +25,7 @@ import type { IncidentStore } from './store.ts'
 import type { NodeId } from '../../core/model/ids.ts'
 
 const pullKey = 'pull'
-/** The name of a peer says whether its node has an embedded Alertmanager. */
+/** A node's peer has this name if the node has an embedded Alertmanager, which is how other nodes learn of that. */
 const nameWithAlertmanager = 'alertmanager'
 const pullBytesMax = 1 << 20
 const pullTimeoutMs = 10_000
@@ -48,7 +48,9 @@ export class IncidentExchange implements GossipedState {
   #merging: Promise<void> | null = null
   #isClosed = false
 
-  /** @param store must have been loaded. Until then, other nodes take this one for down. */
+  /**
+   * @param store must have been loaded. Until this object exists, the exchanges of other nodes treat this one as down.
+   */
   constructor(store: IncidentStore, hive: GossipHive, hasAlertmanager = false) {
     this.#store = store
     this.#hive = hive
@@ -71,14 +73,16 @@ export class IncidentExchange implements GossipedState {
     return this.peer.isMember && !this.isCatchingUp && this.#merging === null
   }
 
-  /** Whether a node that responds has an embedded Alertmanager. One that shares no incidents may have one. */
+  /**
+   * Whether any responding node has an embedded Alertmanager. A node that shares no incidents is assumed to have one.
+   */
   get hasAlertmanager(): boolean {
     return (
       this.peer.addresses('absent').length > 0 || this.peer.members().some(({ name }) => name === nameWithAlertmanager)
     )
   }
 
-  /** Whether it is pulling, or has yet to compare itself with a node. */
+  /** Whether this node is pulling incidents, or has yet to compare its digest with some node. */
   get isCatchingUp(): boolean {
     return !this.peer.hasTriedAll || this.#pulling !== null
   }
@@ -104,7 +108,7 @@ export class IncidentExchange implements GossipedState {
   }
 
   async #mergeReceived(): Promise<void> {
-    // The request gets its response first
+    // Yield, so that the response to the sender's request goes out first
     await this.#store.options.clock.sleep(0)
     while (this.#received.length > 0) {
       const data = Buffer.concat(this.#received.splice(0))

@@ -1,11 +1,12 @@
-// Changes of a known incident, which rules and the Alertmanager both make.
+// Updates of a stored incident, which the recording of both rules and the Alertmanager uses. An incident is the record
+// of one alert from its start to its end, and "facts" are the fields that are merged into it.
 import type { IncidentEnd, IncidentRecord, IncidentStatus } from '../../../protocols/bus/incident-records.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { IndexEntry } from './incident-index.ts'
 import { hashOfTexts } from './incident.ts'
 import type { IncidentStore } from './store.ts'
 
-/** Rules and the Alertmanager keep the array of an alert's labels, and pass it again with every update. */
+/** A cache by array, because rules and the Alertmanager pass the same array of labels with every update of an alert. */
 const hashes = new WeakMap<Labels, string>()
 
 export function hashOfLabels(labels: Labels): string {
@@ -19,7 +20,8 @@ export function nextStatus(
   end: IncidentEnd | null,
   ruleKey = entry?.traits.ruleKey ?? '',
 ): IncidentStatus {
-  // An incident that is first seen when it has ended must win against another node's record of its beginning
+  // An incident that is first seen after its end starts at version 1, to win against another node's record of its
+  // start, which has version 0
   return { version: entry === undefined ? Number(end !== null) : entry.traits.version + 1, ruleKey, end }
 }
 
@@ -34,12 +36,15 @@ export function amend(
   if (facts !== null) store.put({ ...record!, ...facts }, 'own')
 }
 
-/** Null reopens the incident. */
+/** Ends an incident, or reopens it if `end` is null. */
 export function setEnd(store: IncidentStore, entry: IndexEntry, end: IncidentEnd | null): void {
   amend(store, entry, () => ({ status: nextStatus(entry, end) }))
 }
 
-/** Moves the events of an incident to an earlier one of the same alert. Its id then leads to that one. */
+/**
+ * Copies the events of a duplicate incident to the original of the same alert, and ends the duplicate. Its end time is
+ * set to the original's start, so that its id leads to the original.
+ */
 export function markDuplicate(store: IncidentStore, duplicate: IndexEntry, original: IndexEntry): void {
   const record = store.read(duplicate)
   if (record === null) return

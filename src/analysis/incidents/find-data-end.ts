@@ -33,7 +33,7 @@ type SeriesState = Readonly<{ kind: 'continued' | 'undecided' } | { kind: 'ended
 /** Limits the series that each storage worker returns for one read. */
 const seriesMax = 200
 const targetNames = ['job', 'instance']
-/** One series of each selector. Alerts that are checked with the same `need` share it. */
+/** Caches the labels of one example series per selector, for all alerts that are checked with the same `need`. */
 const examples = new WeakMap<Selector, Labels>()
 
 /** The first evaluation whose result lacked the alert. With `keep_firing_for`, the resolution comes later. */
@@ -69,9 +69,10 @@ export async function findDataEnd(
 }
 
 /**
- * Narrows a selector to the series of an alert. Rules add labels, so these series may lack any label of the alert. But
- * only a label that is required lets the index skip the other series, of which a metric may have a million. So this
- * first tries to require the labels that one series of the metric has.
+ * Narrows a selector to the series of an alert. Rules add labels, so these series may lack any label of the alert, and
+ * the matchers must accept a missing label. But the index can skip other series, of which a metric may have a million,
+ * only by a label that is required. So this first tries to require those labels that an example series of the metric
+ * has.
  */
 async function selectorOfAlert(
   source: DataEndSource,
@@ -110,7 +111,8 @@ async function seriesState(
   if ((await source.latest(between(absentMs - source.lookbackMs + 1, absentMs))).length === 0)
     return { kind: 'ended', byMs: absentMs }
 
-  // A sender of remote write that dies leaves no staleness markers. A rate then ends before its series seem to
+  // A remote-write sender that dies leaves no staleness markers. Its rates then end while its series are still within
+  // the lookback, so wait for the lookback to pass.
   const expiryMs = absentMs + source.lookbackMs
   if ((await source.series(between(absentMs + 1, expiryMs))).length > 0) return { kind: 'continued' }
   return nowMs < expiryMs ? { kind: 'undecided' } : { kind: 'ended', byMs: expiryMs }
@@ -131,8 +133,8 @@ async function lostTargets(
 
   const selection = { matchers: [[equals(metricNameLabel, 'up'), ...ofTargets]], endMs, limit: 0 }
   const namesakes = await source.series({ ...selection, startMs })
-  // Several senders may have the same job and instance, so the other labels decide. With `honor_labels`, these may
-  // contradict those of the only target
+  // Several senders may have the same job and instance, so prefer targets whose other labels agree. If none does, which
+  // can happen with `honor_labels`, use all.
   const exact = namesakes.filter((up) => series.some((labels) => hasTargetLabels(labels, up)))
   const targets = (exact.length > 0 ? exact : namesakes).toSorted(compareLabels)
   if (targets.length === 0) return null

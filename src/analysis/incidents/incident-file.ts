@@ -91,7 +91,7 @@ export class IncidentFile {
       }
     })
     this.bytes = end
-    // Both files have the same incidents, so the name matters only from the next append on
+    // After a crash, the old file would do just as well. So the rename need not be synced until the next append.
     this.#isNameDurable = false
     onReplaced()
     before?.close()

@@ -1,4 +1,5 @@
-// What stays in memory of each incident: enough to filter and count, to find it in the file, and to compare nodes.
+// The in-memory index of incidents. An incident is the record of one alert from its start to its end. The index has
+// enough of each to filter and count, to find it in the file, and to compare the incidents of two nodes.
 import { checksumOf, type IncidentEnd, type IncidentRecord } from '../../../protocols/bus/incident-records.ts'
 import { labelValue, type Labels } from '../../core/model/labels.ts'
 import { failedReceiversOf, hashOfTexts, printIncidentId, receiversOf } from './incident.ts'
@@ -30,7 +31,9 @@ export type IndexEntry = {
   endMs: number | null
   traits: Traits
   checksum: number
-  /** Of its frame. The offset is valid unless the store has a newer frame that it has yet to write. */
+  /**
+   * The position of the incident's frame (its encoding) in the file; invalid while a newer frame is yet to be written.
+   */
   offset: number
   bytes: number
 }
@@ -53,11 +56,11 @@ const noEntries: ReadonlySet<IndexEntry> = new Set()
 
 export class IncidentIndex {
   count = 0
-  /** The sum of `sizeOf`, of all incidents and of the active ones. */
+  /** `size` is the sum of `sizeOf` over all incidents, and `activeSize` over those that have not ended. */
   size = 0
   activeSize = 0
   frameBytes = 0
-  /** The incidents that have not ended, by the key of their rule. */
+  /** The incidents that have not ended, by the key of their rule; '' for those that no rule has recorded. */
   readonly active = new Map<string, Set<IndexEntry>>()
   readonly #activeSizes = new Map<string, number>()
   readonly #buckets = Array.from({ length: bucketCount }, () => new Map<string, IncidentSeries>())
@@ -80,7 +83,8 @@ export class IncidentIndex {
   }
 
   /**
-   * The sum of the checksums in each bucket. Nodes delete expired incidents at different times, so these are left out.
+   * The sum of the checksums in each bucket, which nodes compare. Incidents that ended before `sinceMs` are left out,
+   * because nodes delete expired ones at different times.
    */
   sums(sinceMs: number): number[] {
     return this.#buckets.map((bucket) => {
@@ -191,7 +195,7 @@ export function traitsOf(record: IncidentRecord): Traits {
   }
 }
 
-/** Of the first entry that starts at this time or later. */
+/** The index of the first entry that starts at this time or later. */
 function positionOf(entries: readonly IndexEntry[], startMs: number): number {
   let low = 0
   let high = entries.length

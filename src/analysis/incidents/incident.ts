@@ -63,7 +63,7 @@ export function keptAnnotations(annotations: Labels): Labels {
   return kept
 }
 
-/** If nodes end an incident at the same time, the reason that comes later here is the better informed one. */
+/** End reasons by precedence. If two statuses have the same version, the reason that comes later here wins. */
 const endRanks = [undefined, 'unknown', 'expired', 'resolved', 'duplicate'] as const
 
 /** The greater status wins a merge: by version, then by the reason of its end, then the one with the earlier end. */
@@ -135,11 +135,11 @@ export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRe
 export const isPage = (event: RecordedEvent): event is Extract<RecordedEvent, { kind: 'notified' }> =>
   event.kind === 'notified' && event.status === 'firing' && event.outcome === 'sent'
 
-/** The receivers that were notified while it fired, sorted. */
+/** The receivers that were notified while the alert fired, sorted. */
 export const receiversOf = ({ events }: IncidentRecord): string[] =>
   [...new Set(events.filter(isPage).map(({ receiver }) => receiver))].sort(compareText)
 
-/** The receivers for which all notifications that it fires have failed, sorted. */
+/** The receivers for which every notification of the firing alert has failed, sorted. */
 export function failedReceiversOf(record: IncidentRecord): string[] {
   const tried = record.events.flatMap((one) => (one.kind === 'notified' && one.status === 'firing' ? one.receiver : []))
   return [...new Set(tried).difference(new Set(receiversOf(record)))].sort(compareText)

@@ -1,5 +1,6 @@
-// The one way by which facts enter the record. Its methods only queue work, so recording can neither delay nor break
-// paging. The work runs in order and in slices, once the store has been loaded.
+// The entry point through which rules and the Alertmanager record incidents. An incident is the record of one alert
+// from its start to its end. The methods only queue work, so recording can neither delay nor break paging. The work
+// runs in order and in slices, once the store has been loaded.
 //
 // Once a minute, a review ends the incidents whose end nobody will report: their rule is no longer evaluated, or the
 // Alertmanager has lost their alert. If that was wrong, the next report of the alert reopens the incident.
@@ -35,7 +36,7 @@ export type RecorderDependencies = AlertmanagerFactsDependencies &
 
 /** Limits the alerts that queued work refers to. */
 const queuedAlertsMax = 500_000
-/** A file may be unreadable for days, and the queue must not take the memory that paging needs. */
+/** The lower limit while the file cannot be read. That may last for days, and paging needs the memory. */
 const unreadableQueuedAlertsMax = 5_000
 
 export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
@@ -111,6 +112,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
     const orphans = new Map<IndexEntry, number>()
     const nowMs = store.options.clock.nowMs()
     if (confirmed !== null || !hasOtherAlertmanager)
+      // The key '' has the incidents that no rule has recorded. They are orphans if the Alertmanager lacks their alert.
       for (const entry of store.index.activeOf('').difference(confirmed ?? new Set())) orphans.set(entry, nowMs)
     const ruleKeys = new Set(store.index.active.keys()).difference(new Set(['']))
     if (ruleSlots !== null && ruleKeys.size > 0) {
@@ -122,7 +124,8 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
       }
       for (const key of ruleKeys) for (const entry of store.index.activeOf(key)) orphans.set(entry, nowMs)
     }
-    // An incident may arrive from another node a moment before its alert or the record of its rule
+    // End only those that were orphans at the previous review too, because an incident may arrive from another node a
+    // moment before its alert or the record of its rule
     const before = this.#orphans
     this.#orphans = new Set(isCurrent() ? orphans.keys() : [])
     for (const entry of this.#orphans.intersection(before)) {
@@ -149,7 +152,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
 
   async #run(): Promise<void> {
     const { clock } = this.#deps.store.options
-    // The caller sends its alerts first
+    // Yield, so that the caller sends its alerts first
     await clock.sleep(0)
     while (this.#queue.length > 0) {
       const batch = this.#queue

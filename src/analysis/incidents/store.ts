@@ -1,5 +1,6 @@
-// Keeps the incidents of a node within their time and size. Each change is merged with the known record, and the result
-// is appended to the file as a whole. Only the index stays in memory.
+// Stores the incidents of a node, within a retention time and a size limit. An incident is the record of one alert from
+// its start to its end. Each change is merged with the known record, and the result is appended to the file as a whole.
+// Only the index stays in memory.
 //
 //   put ─▶ read, merge ─▶ index ─▶ unwritten ─▶ file          too large ─▶ floors (eviction.ts) ─▶ index; the file follows when rewritten
 //
@@ -206,7 +207,7 @@ export class IncidentStore {
     )
   }
 
-  /** @param tenant null if the updates may be of any. */
+  /** Counts updates that were not recorded. @param tenant null if they may belong to any tenant. */
   noteDropped(count: number, tenant: string | null): void {
     this.counts.dropped += count
     this.incompleteTenants.add(this.incompleteTenants.size < incompleteTenantsMax ? tenant : null)
@@ -248,7 +249,7 @@ export class IncidentStore {
     this.counts.evicted += before - this.index.count
   }
 
-  /** Checks twice, so that all floors are searched for invalid ones only in the rare case that one applies. */
+  /** Invalid floors are removed only if a floor applies, which is rare, and the incident is then checked again. */
   #isEvicted(incident: Evictable): boolean {
     if (!isBelowFloor(incident, this.floors)) return false
     this.#forgetFutureFloors()

@@ -28,7 +28,10 @@ const noCounts = (): Counts => ({
   firingMs: 0,
 })
 
-/** Finding the offset of a zone is slow, so it is done once for a day in which it does not change. */
+/**
+ * Returns a test for whether a time is at night. Finding a zone's offset is slow, so it is cached for each day in which
+ * it does not change.
+ */
 function nightTest(zone: TimeZone): (ms: number) => boolean {
   const offsets = new Map<number, number>()
   const offsetOfDay = (day: number): number =>

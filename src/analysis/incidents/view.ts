@@ -51,7 +51,7 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
   }
 }
 
-/** A tenant learns nothing of a target that is not its own. */
+/** Why the alert's data ended; null if it did not, or if the target is outside the request's scope. */
 function dataEndOf({ dataEnd, status: { end } }: IncidentRecord, scope: Scope | null): DataEnd | null {
   if (dataEnd === undefined || end?.reason !== 'resolved' || end.atMs !== dataEnd.endMs) return null
   const { cause, target, hasOtherTargets } = dataEnd
@@ -111,7 +111,7 @@ function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   return [{ kind, atMs, receiver, integration, status, outcome, detail, reason, error }]
 }
 
-/** The record has each version of a silence. Its last one says until when it lasted. */
+/** The timeline events for silences. The record has an event for each version of a silence; the last has its end. */
 function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, untilNowMs: number): IncidentEvent[] {
   const bySilence = Map.groupBy(
     events.filter((event) => 'silenceId' in event),

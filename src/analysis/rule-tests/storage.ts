@@ -246,7 +246,7 @@ class TestStorage implements RuleTestStorage, Appender {
   }
 }
 
-/** Sets the hint that a histogram has when it is read. A storage derives it from the previous histogram. */
+/** Sets the counter-reset hint as a real storage would on reading, by comparing with the series' previous histogram. */
 function hinted(histogram: Histogram, before: Histogram | null): Histogram {
   const { counterReset: own } = histogram
   if (before === null || own === counterReset.gauge || own === counterReset.reset || isStale(histogram.sum))

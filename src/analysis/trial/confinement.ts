@@ -1,6 +1,7 @@
-// Keeps a trial from changing anything. Its server gets ports that reach nothing and write only below one directory, so
-// no part has to know of the trial. Only discovery and scrapes get ports that connect. Parts with adapters of their
-// own, such as bucket and hive, are started by flags, which flags.ts does not pass on.
+// Keeps a trial (Promhive running beside a Prometheus) from changing anything. Its server gets I/O ports that reach no
+// network and write only below one directory, so no other part has to know of the trial. Only discovery and scrapes get
+// ports that connect. Parts with adapters of their own, such as bucket and hive, are started by flags, which flags.ts
+// does not pass on.
 import type { Remark } from '../../../protocols/http/trial.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Loaded } from '../../config/loaded.ts'

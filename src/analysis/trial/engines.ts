@@ -1,4 +1,4 @@
-// The two engines of a comparison, with the same interface.
+// Gives the two query engines that a trial compares the same interface: Promhive's (ours) and Prometheus' (theirs).
 import { trialPath } from '../../../protocols/http/trial.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { releasePages } from '../../core/base/memory/shared-pages.ts'

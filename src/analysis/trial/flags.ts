@@ -25,8 +25,8 @@ export const trialFlagTable = flagTable({
 })
 
 /**
- * Flags that neither write outside of the data directory nor send. A new flag is off in a trial until it is listed
- * here.
+ * The flags of `serve` that a trial applies: they neither write outside of the data directory nor send anything. A new
+ * flag is off in a trial until it is listed here.
  */
 const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
   'config.file', 'config.expand-env', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature',

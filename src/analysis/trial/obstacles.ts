@@ -11,7 +11,8 @@ import { specOf } from './flags.ts'
 import type { PrometheusFacts } from './source/prometheus.ts'
 
 /**
- * The API shows all flags, set or not. These are the defaults of those that Promhive lacks, where they are not empty.
+ * The flags API lists all flags, set or not. To tell which were set, these are the non-empty defaults of Prometheus'
+ * flags that Promhive lacks.
  */
 const formerDefaults: Readonly<Record<string, string>> = {
   'storage.tsdb.allow-overlapping-blocks': 'true',
@@ -60,8 +61,8 @@ export function dashboardObstacles({ title, missing, panels }: DashboardData): R
 }
 
 /**
- * The changes since this version of Prometheus that its files show. What depends on the targets is left to the
- * comparisons.
+ * The changes of behaviour since this version of Prometheus that affect its configuration or queries. Changes that
+ * depend on the targets are left to the comparisons.
  */
 export function changeObstacles(
   { version, flags, configYaml }: PrometheusFacts,

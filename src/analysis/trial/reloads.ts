@@ -20,7 +20,7 @@ const retryMs = 60_000
 
 export class Reloads {
   facts: PrometheusFacts
-  /** Of the last reload; null if it has succeeded. */
+  /** Why and when (monotonic clock) the last reload has failed; null if it has succeeded. */
   failure: Readonly<{ message: string; atMs: number }> | null = null
   readonly #deps: ReloadDependencies
   readonly #serial = new Serial()

@@ -8,7 +8,7 @@ import type { Clock } from '../../core/ports/clock.ts'
 type TaskDependencies = Readonly<{ clock: Clock; random: Pick<Rng, 'next'>; signal: Cancellation }>
 
 const retries = { firstMs: 30_000, maxMs: 3_600_000, quietMs: 0 }
-/** A task that takes long waits this many times as long before it runs again. */
+/** The pause between two runs of a task is at least this many times its duration, up to `restMsMax`. */
 const restFactor = 4
 const restMsMax = 900_000
 
@@ -25,7 +25,10 @@ export class Tasks {
     return [...this.#problems.values()]
   }
 
-  /** Resolves after the first run. @param everyMs Infinity: only until the task succeeds. */
+  /**
+   * Runs `task` repeatedly, with backoff after failures. Resolves after the first run.
+   * @param everyMs Infinity: only until the task succeeds.
+   */
   async repeat(what: string, everyMs: number, task: () => Promise<unknown>, failures = 0): Promise<void> {
     const { clock, random, signal } = this.#deps
     if (signal.aborted) return

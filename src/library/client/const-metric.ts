@@ -1,4 +1,4 @@
-// Series whose values are created for one scrape, by collectors that ask another program.
+// Constant metrics: series that a collector creates for a single scrape, usually from the values of another program.
 import { utf8Bytes, type ByteWriter } from '../../core/base/bytes.ts'
 import { escapeValue } from '../../../protocols/exposition/text-writer.ts'
 import type { FamilyKind, FamilyWriter, RowLabels } from '../../../protocols/exposition/family-writer.ts'
@@ -98,7 +98,7 @@ export class ConstDesc<L extends string = never> extends Desc {
   }
 }
 
-/** The series of a family. */
+/** Writes the constant metrics of one family. A row is an index into `metrics`. */
 export class ConstRows implements RowLabels {
   readonly #metrics: readonly ConstMetric[]
   constructor(metrics: readonly ConstMetric[]) {

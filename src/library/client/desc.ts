@@ -1,4 +1,4 @@
-// The properties that all series of a metric share. They are checked once.
+// The descriptor of a metric: the name, help, type and label names that all its series share. They are validated once.
 import { isLegacyLabelName, isLegacyMetricName, labelsKey, quote } from '../../core/model/labels.ts'
 import type { FamilyHead, FamilyKind } from '../../../protocols/exposition/family-writer.ts'
 import type { LabelValue } from './label-table.ts'
@@ -11,7 +11,7 @@ export type Labeled<L extends string, Rest extends unknown[]> = [L] extends [nev
   : [labels: LabelValues<L>, ...rest: Rest]
 
 export type MetricOptions<L extends readonly string[] = readonly string[]> = Readonly<{
-  /** The name. What the type adds may be omitted: `_total` of a counter, and `_info` of an info. */
+  /** The suffix of the type may be omitted: `_total` for a counter, `_info` for an info. */
   name: string
   help: string
   /** Names of the labels. Each series has a value for all of them. */
@@ -36,7 +36,7 @@ export class Desc implements FamilyHead {
   /** Names and values alternately, sorted by name. */
   readonly constLabels: readonly string[]
 
-  /** Throws MetricError if a name is invalid. @param exact the name is not changed. */
+  /** Throws MetricError if a name is invalid. @param exact true: `_total` or `_info` is not appended to the name. */
   constructor(kind: FamilyKind, options: MetricOptions, exact = false) {
     const { name, help, labels = [], constLabels = {}, unit = '' } = options
     if (typeof name !== 'string' || !isLegacyMetricName(name)) {
@@ -79,7 +79,7 @@ export class Desc implements FamilyHead {
     })
   }
 
-  /** The reason why metrics of two descriptions cannot be in one family, or null. */
+  /** Why metrics with these two descriptors cannot be in one family; null if they can. */
   conflictWith(other: Desc): string | null {
     if (this.kind !== other.kind) return `it is a ${other.kind} and a ${this.kind}`
     if (this.help !== other.help) return `it has two help texts, ${quote(other.help)} and ${quote(this.help)}`
@@ -91,7 +91,7 @@ export class Desc implements FamilyHead {
   allNames(): string[] {
     return [...this.labelNames, ...this.constLabels.filter((_, i) => i % 2 === 0)]
   }
-  /** Equal for two descriptions that could have the same series. */
+  /** Equal for two descriptors that could have the same series. */
   get key(): string {
     return labelsKey([this.name, ...this.constLabels])
   }

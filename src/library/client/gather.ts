@@ -79,7 +79,7 @@ function watchDeadline(signal: AbortSignal | null): Readonly<{ late: Promise<nev
   return { late, release: () => signal?.removeEventListener('abort', abort) }
 }
 
-// Turns an exception of a function into a rejection
+// Calls `run`, and turns a synchronous exception into a rejection
 const attempt = async (run: () => unknown): Promise<unknown> => run()
 
 async function collectInto(metrics: ConstMetric[], source: Collector, signal: AbortSignal | null): Promise<void> {

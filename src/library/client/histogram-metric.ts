@@ -136,7 +136,7 @@ export class HistogramMetric extends ObservingMetric {
     if (!buckets.isFull) return
     const { resetAfterMs } = this.#native!
     if (resetAfterMs === 0 || this.context.nowMs() - this.#created[row]! < resetAfterMs) return buckets.coarsen()
-    // The series starts again with only the present observation
+    // Resets the series, and keeps only the current observation
     this.begin(row)
     this.add(row, value, null)
   }

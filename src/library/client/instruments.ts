@@ -1,4 +1,4 @@
-// The types of metrics for programs. The compiler checks the labels of each metric.
+// The public types of the metrics. `L` is the union of a metric's label names, so that the compiler checks them.
 import type { Labeled, LabelValues } from './desc.ts'
 import type { LabelValue } from './label-table.ts'
 
@@ -6,18 +6,18 @@ import type { LabelValue } from './label-table.ts'
 export type ExemplarLabels = Readonly<Record<string, LabelValue>>
 
 interface Series<L extends string> {
-  /** Removes a series. @returns whether it was there. */
+  /** Removes a series. @returns whether it existed. */
   remove(...args: Labeled<L, []>): boolean
-  /** Removes all series, or those with the given labels. A metric without labels starts again. */
+  /** Removes all series, or those with the given labels. A metric without labels is reset to 0. */
   clear(labels?: Partial<LabelValues<L>>): void
 }
 
 export interface Counter<L extends string = never> extends Series<L> {
   /** Adds 1, or a number that is not negative. */
   inc(...args: Labeled<L, [by?: number, exemplar?: ExemplarLabels]>): void
-  /** The present value; NaN if there is no such series. */
+  /** The current value; NaN if there is no such series. */
   get(...args: Labeled<L, []>): number
-  /** The counter with some fixed labels. If all labels are fixed, it is fastest. */
+  /** Returns the counter with some labels fixed. Updates are fastest if all labels are fixed. */
   labels<K extends L>(labels: LabelValues<K>): Counter<Exclude<L, K>>
 }
 

@@ -1,5 +1,5 @@
-// The values of one label for all series of a metric. Each value has a number, and is stored once, as the text in
-// expositions.
+// The values of one label for all series of a metric. Each distinct value has an id, and is stored once, already
+// encoded for the text format.
 //
 //   '200', 200 ─▶ id 3 ─▶ `,status="200"` in #pieces[starts[3], ends[3])
 import { growTo } from '../../core/base/grow-column.ts'
@@ -7,7 +7,7 @@ import { utf8Bytes, type ByteWriter } from '../../core/base/bytes.ts'
 import { pushTo } from '../../core/base/multi-map.ts'
 import { escapeValue, putBytes } from '../../../protocols/exposition/text-writer.ts'
 
-/** Number of bytes of removed values before the remaining ones are written again. */
+/** The buffer is compacted when removed values take more than this many bytes, and more than half of it. */
 const wasteBytesMax = 64 << 10
 
 export class LabelColumn {
@@ -15,7 +15,7 @@ export class LabelColumn {
   /** Ids by the values that callers pass: texts, and also numbers and booleans that have occurred. Ids begin with 1. */
   readonly ids = new Map<unknown, number>()
   readonly #values: (string | null)[] = [null]
-  /** Keys of an id in addition to its text. */
+  /** For each id, its keys in `ids` other than its text, such as the number 200 beside '200'. */
   readonly #aliases = new Map<number, unknown[]>()
   readonly #free: number[] = []
   #uses = new Uint32Array(8)
@@ -32,14 +32,14 @@ export class LabelColumn {
     return this.#values[id]!
   }
 
-  /** The id of a value's text. From then on, the value itself is found directly. */
+  /** Looks up the id by the text of a value, and adds the value as an alias, so that it is found directly next time. */
   idOf(value: unknown, text: string): number | undefined {
     const id = this.ids.get(text)
     if (id !== undefined && value !== text) this.#alias(value, id)
     return id
   }
 
-  /** The id of a value. Counts one more series with it. */
+  /** Returns the id of a value, adding the value if it is new, and increments its reference count. */
   take(value: unknown, text: string): number {
     let id = this.ids.get(text)
     if (id === undefined) {
@@ -59,7 +59,7 @@ export class LabelColumn {
     return id
   }
 
-  /** Counts one series less with this value. */
+  /** Decrements the reference count of a value, and frees its id when no series uses it. */
   release(id: number): void {
     if (--this.#uses[id]! > 0) return
     this.ids.delete(this.#values[id]!)

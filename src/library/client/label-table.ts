@@ -80,7 +80,7 @@ export class LabelTable implements RowLabels {
     for (const _ in labels) given++
     if (given !== width) this.checkNames(labels)
     if (width > 3) return this.#findWide(labels)
-    // Most metrics have few labels, and need no loop. This is the cost of an increment
+    // Unrolled for up to three labels, as most metrics have, because this lookup is the main cost of an increment
     const names = this.names
     const maps = this.#maps
     const a = width > 0 ? maps[0]!.get(labels[names[0]!]) : 0
@@ -260,7 +260,8 @@ export class LabelTable implements RowLabels {
 }
 
 /**
- * A factor for each position, so that equal ids at different positions give different hashes. They repeat after eight.
+ * A hash multiplier for each label position, so that equal ids at different positions give different hashes. The
+ * multipliers repeat after eight labels.
  */
 const factors = Int32Array.of(
   0x9e3779b1,

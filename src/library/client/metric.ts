@@ -5,7 +5,7 @@ import type { Desc } from './desc.ts'
 import { LabelTable, type LabelObject } from './label-table.ts'
 import { MetricError } from './metric-error.ts'
 
-/** What metrics need from outside. */
+/** The clocks and the source of exemplars that metrics depend on. */
 export interface MetricContext {
   nowMs(): number
   /** A monotonic clock, for durations. */
@@ -25,7 +25,7 @@ export interface Instrument {
   write(out: FamilyWriter): void
 }
 
-/** Limit of OpenMetrics for the characters of all names and values. */
+/** OpenMetrics limits the total length of an exemplar's label names and values. */
 const exemplarCharsMax = 128
 
 export const noLabels: LabelObject = Object.freeze({})

@@ -1,5 +1,5 @@
-// The exponential buckets of a native histogram that have observations.
-// If there are too many, the histogram starts again, or its resolution is reduced.
+// The buckets of a native histogram: exponential, and stored only if they have observations. If there are too many, the
+// histogram is reset, or its resolution is reduced.
 // Source: client_golang prometheus/histogram.go.
 import {
   exponentialIndex,
@@ -17,7 +17,7 @@ export type NativeOptions = Readonly<{
   bucketsMax?: number
   /** Observations this close to zero count as zero. */
   zeroThreshold?: number
-  /** If there are too many buckets, the series starts again if it is at least this old; 0: never. */
+  /** With too many buckets, a series of at least this age is reset instead of losing resolution; 0: never. */
   resetAfterMs?: number
 }>
 export type NativeSettings = Readonly<{
@@ -44,7 +44,7 @@ export class NativeBuckets {
     this.#schema = settings.schema
   }
 
-  /** Whether there are too many buckets. The caller then starts the series again, or calls `coarsen`. */
+  /** Whether there are too many buckets. The caller then resets the series, or calls `coarsen`. */
   get isFull(): boolean {
     const { bucketsMax } = this.#settings
     return bucketsMax > 0 && this.#positive.size + this.#negative.size > bucketsMax

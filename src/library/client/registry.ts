@@ -43,7 +43,7 @@ export type SummaryOptions<L extends readonly string[]> = MetricOptions<L> &
      * count.
      */
     objectives?: Readonly<Record<number, number>>
-    /** How long observations count, and in how many steps they are forgotten. */
+    /** The length of the sliding window of the quantiles. `ageBuckets` is the number of steps in which it moves. */
     maxAgeSeconds?: number
     ageBuckets?: number
   }>

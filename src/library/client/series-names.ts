@@ -6,7 +6,7 @@ export class SeriesNames {
   readonly #series = new Map<string, FamilyHead>()
   readonly #families = new Map<string, FamilyHead>()
 
-  /** The reason why a family contradicts the present ones, or null. */
+  /** Why a family's names collide with those of the added families; null if they do not. */
   clash(head: FamilyHead): string | null {
     for (const name of seriesNames(head)) {
       const other = this.#series.get(name)

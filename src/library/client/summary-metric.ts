@@ -14,11 +14,11 @@ export type SummarySettings = Readonly<{
   objectives: Objectives
   maxAgeMs: number
   ageBuckets: number
-  /** Whether series without observations in this time are removed. */
+  /** Whether series without observations in the last `maxAgeMs` are removed. */
   removesIdle?: boolean
 }>
 
-/** Observations are collected up to this number, and then sorted together. */
+/** Up to this many observations are buffered, and then sorted and merged together. */
 const waitingMax = 512
 
 class Window {

@@ -25,7 +25,10 @@ type Episode = {
   lastingDoubt: string
   /** Whether any of its mismatches has had a doubt. */
   hadDoubt: boolean
-  /** The one-sided alerts of its rule that it is among; null until it has ended. */
+  /**
+   * The streak of one-sided alerts that this episode belongs to; null until it has ended, or if it fired on both
+   * servers.
+   */
   streak: Streak | null
   /** Null while nothing speaks against equality. */
   outcome: Outcome | null

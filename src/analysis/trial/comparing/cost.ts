@@ -1,5 +1,5 @@
-// Measures CPU and memory of both servers, over the periods in which they scrape the same targets and the trial reads
-// no samples.
+// Measures the CPU and memory of Promhive (`ours`) and the Prometheus beside it (`theirs`) in a trial. Only periods
+// count in which both scrape the same targets and the trial reads no samples from Prometheus.
 import type { TrialReport } from '../../../../protocols/http/trial.ts'
 
 export type ProcessUsage = Readonly<{ cpuSeconds: number; memoryBytes: number }>

@@ -24,7 +24,10 @@ export const notCompared = (detail: string): Outcome => ({ verdict: 'unknown', d
 const noData = notCompared('Neither finds any data.')
 const failed = (thrown: unknown): Outcome => notCompared(`The query failed: ${messageOf(thrown)}`)
 
-/** Two empty results prove nothing, so the values that a quiet alert filters are compared instead. Never rejects. */
+/**
+ * Compares the results of a query in both engines. Two empty results prove nothing, so for a quiet alert such as
+ * `errors > 5` the operands are compared instead. Never rejects.
+ */
 export async function compareExpression(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
   const ofResults = await compare(query, range, engines).catch(failed)
   if (ofResults !== null) return ofResults

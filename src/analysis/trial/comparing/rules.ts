@@ -8,7 +8,7 @@ import { compareExpression, compareResults, type Engines } from './expressions.t
 export type ComparedRule = Readonly<{
   kind: 'alerting' | 'recording'
   query: string
-  /** That of its group. */
+  /** The evaluation interval of the rule's group. */
   intervalMs: number
   shortRanges: readonly ShortRange[]
 }>

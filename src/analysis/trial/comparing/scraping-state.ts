@@ -9,7 +9,7 @@ export type ScrapingState = Readonly<{
   targets: readonly TargetPair[]
   /** The targets of Prometheus in the jobs of --skip-job. */
   skipped: readonly ActiveTarget[]
-  /** Those of the trial. */
+  /** The rule groups of the trial. */
   groups: readonly RuleGroupStatus[]
   /** The metrics that the rules of either server record. */
   recordedNames: readonly string[]

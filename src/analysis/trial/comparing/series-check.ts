@@ -76,7 +76,10 @@ export class SeriesCheck {
   }
 }
 
-/** Takes the newest series of every metric, so that many ended or harmless ones do not hide another. */
+/**
+ * Chooses the suspects to track: the newest series of every metric, so that many ended or harmless series of one metric
+ * do not hide another.
+ */
 function suspectsOf(all: readonly CurrentSeries[]): Map<string, number> {
   const byMetric = Map.groupBy(all, ({ labels }) => metricName(labels))
   const countEach = Math.ceil(suspectsMax / byMetric.size)

@@ -8,7 +8,7 @@ import { pause } from '../../../core/ports/pause.ts'
 import type { PrometheusSamples } from './samples.ts'
 
 export const samplesPerSecond = 25_000
-/** So many samples may be read ahead of the rate, so that the first report does not wait. */
+/** This many samples may be read ahead of the rate, so that the first report does not wait. */
 const burstSamples = 250_000_000
 
 const durationMsOf = (samples: number): number => (1000 * samples) / samplesPerSecond

@@ -72,8 +72,8 @@ export class Prometheus {
   }
 
   /**
-   * When it last loaded its configuration, in whole seconds; '' if that is unknown, as behind a proxy that hides the
-   * path.
+   * When Prometheus last loaded its configuration, in whole seconds; '' if that is unknown, as behind a proxy that
+   * hides the path.
    */
   async loadedAt(): Promise<string> {
     const info = await this.get('status/runtimeinfo').catch(() => null)
@@ -111,7 +111,7 @@ export class Prometheus {
     return (await this.get<string[] | null>(`label/${encodeURIComponent(name)}/values`, parameters, signal)) ?? []
   }
 
-  /** NaN for what its /metrics does not show. */
+  /** The CPU time and memory of Prometheus; NaN for a value that its /metrics does not show. */
   async usage(): Promise<Readonly<{ cpuSeconds: number; memoryBytes: number }>> {
     const { body } = await this.client.request({
       method: 'GET',

@@ -141,7 +141,7 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
     (handlers.get(channel) as ((request: Q) => Promise<A>) | undefined)?.(request) ?? own(channel, request)
 }
 
-/** Lets all open pages share one response for a while. A failure is not kept. */
+/** Caches the result of `load` for `keptMs`, so that all open pages share one response. A failure is not cached. */
 function cached<T>(clock: Clock, keptMs: number, load: () => Promise<T>): () => Promise<T> {
   let kept: Promise<T> | null = null
   const forget = (): void => void (kept = null)
