@@ -1,12 +1,12 @@
-// MessagePack for records, snapshots and messages between nodes. Nothing else uses msgpackr, because it writes −0 as
-// the integer 0, and PromQL tells them apart, for example in the sum of a histogram. Here −0 is written as an ordinary
-// float, which every decoder reads.
+// MessagePack for records, snapshots and messages between nodes. Use this file instead of msgpackr itself, which writes
+// −0 as the integer 0. PromQL tells them apart, for example in the sum of a histogram. Here −0 is written as an
+// ordinary float, which every decoder reads.
 import { addExtension, Packr } from 'msgpackr/pack'
 import { freeColumn } from '../src/core/base/short-lived-columns.ts'
 
 export type Msgpack = Readonly<{ pack(value: unknown): Uint8Array; unpack(bytes: Uint8Array): unknown }>
 
-/** A codec keeps the buffer of its largest message for ever, so a larger one than this is replaced. */
+/** msgpackr never shrinks its buffer, so the buffer is replaced after a message that is larger than this. */
 const keptBytesMax = 1 << 20
 
 /** @param sharesObjects an object that occurs several times in a value is written once. */

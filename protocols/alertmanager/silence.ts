@@ -28,7 +28,10 @@ export type MeshSilence = Readonly<{
   endsAtNs: bigint
   updatedAtNs: bigint
   expiresAtNs: bigint
-  /** Until when a peer may still send an older version; 0 if no known older version expires later than this one. */
+  /**
+   * Until when a peer may still send an older version of the silence, which must then be recognized as outdated; 0 if
+   * no known older version expires later than this one.
+   */
   rememberNs: bigint
   /** Fields that only newer peers know, unchanged. */
   unknown: Uint8Array

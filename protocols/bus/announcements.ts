@@ -1,7 +1,9 @@
-// Reads the series that a write batch announces; write-batch.ts describes the format.
-// The reader is a cursor, not a loop with a callback: a thousand targets that begin at once announce their series in
-// the first seconds of a process, and V8 would compile such a loop again and again, each time with the whole path of a
-// new series inside.
+// Reads the series that a write batch announces. An announcement gives the labels for a ref, the number by which later
+// samples name the series; write-batch.ts describes the format.
+//
+// The reader is a cursor, not a loop with a callback. A thousand targets that begin at once announce their series in
+// the first seconds of a process, and V8 would recompile such a loop many times, each time inlining all the code that
+// creates a series.
 import { copyRange, viewOf } from '../../src/core/base/byte-ranges.ts'
 import { ByteReader } from '../../src/core/base/bytes.ts'
 import { limits } from '../../src/core/base/limits.ts'
@@ -40,7 +42,10 @@ export class AnnouncementReader {
     return true
   }
 
-  /** Makes the label bytes from those before: keeps the first and the last ones, and reads those between them. */
+  /**
+   * Turns the previous label bytes into the next ones: keeps the first `prefix` and the last `suffix` bytes, and reads
+   * `middle` new bytes between them.
+   */
   #edit(prefix: number, suffix: number, middle: number): void {
     const { view, position } = this.#reader
     const length = this.to

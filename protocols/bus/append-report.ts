@@ -1,4 +1,4 @@
-// What each node reports to a query that begins, so that the query sees no part of an append
+// What each node reports at the start of a query, so that the query sees each append whole or not at all
 // (src/storage/shards/shared/isolation.ts).
 //
 // An append, such as one scrape, is divided into a record for each shard, and is unfinished until all shards have

@@ -1,5 +1,5 @@
-// The compact format of a write batch's columns: a scrape's sample takes three to nine bytes instead of twenty, which
-// must be checked, written and stored.
+// The compact format of a write batch's columns. A scraped sample takes three to nine bytes instead of twenty, so there
+// is less to checksum, write and store.
 //
 //   runs     a column of integers as arithmetic sequences: uvarint count, varint (first − last of the previous run),
 //            and varint step if count > 1.
@@ -20,7 +20,7 @@
 import { unZigZag, type ByteWriter } from '../../src/core/base/bytes.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 
-/** Whole numbers up to here, and differences of two of them, are exact; zig-zag doubles them once more. */
+/** Integers up to this size stay exact in a float64 even after one is subtracted from another and zig-zag encoded. */
 const wholeMax = 2 ** 50
 
 /**
@@ -114,7 +114,7 @@ function readVarint(reader: VarintReader): number {
 const wholeBytes = [1, 2, 3, 4, 6] as const
 const payloadBytes = Uint8Array.from([0, ...wholeBytes, ...wholeBytes, 2, 4, 4, 4, 8])
 
-/** Appends the tags and the bytes that they call for, for values[0, n). `bits` is the same memory. */
+/** Appends the tags of values[0, n), and then their data. `bits` is the same memory as `values`. */
 export function packValues(values: Float64Array, bits: Uint32Array, n: number, out: ByteWriter): void {
   const tagBytes = (n + 1) >> 1
   out.reserve(tagBytes + n * 8 + 8)
@@ -237,7 +237,7 @@ export function unpackValues(
   for (let i = 0; i < n; i++) {
     const tag = (bytes[from + (i >> 1)]! >> ((i & 1) << 2)) & 15
     if (tag === 0) {
-      // as bits: a staleness marker must not pass through a number
+      // Copied as bits, because a staleness marker is a NaN whose exact bits a JavaScript number may not preserve
       bits[i * 2] = low
       bits[i * 2 + 1] = high
       continue

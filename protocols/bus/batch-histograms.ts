@@ -4,8 +4,8 @@
 //
 //   list      array 32                                 spans     fixarray or array 32
 //   numbers   fixint below 64, int 32 or float 64      buckets   ext 32, msgpackr's type for a Float64Array, little-endian
-//   objects   msgpackr's records: the id of a structure, then the values. The first one of a structure in the list also
-//             has the keys
+//   objects   msgpackr's records: the id of a structure (a list of keys), then the values. The first object of each
+//             structure in the list also has the keys
 //
 // Releases before 0.3 wrote objects as maps. Their lists are left to the general codec.
 import { ByteReader, ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
@@ -37,6 +37,7 @@ const floatsHeadBytes = 7
 /** Upper bounds for a sample with all definitions but without the items of its lists, and for a span. */
 const sampleBytesMax = 512
 const spanBytesMax = 19
+/** A larger buffer is not reused for the next list. */
 const keptBytesMax = 256 << 10
 
 type Structure = Readonly<{ id: number; bit: number; definition: Uint8Array }>
@@ -139,7 +140,7 @@ export class HistogramListWriter {
   }
 }
 
-// These write into reserved bytes, and return the offset behind the value.
+// The `put…` functions write into reserved bytes, and return the offset after the value.
 
 function putNumber(view: DataView, at: number, value: number): number {
   if ((value | 0) !== value || Object.is(value, -0)) return putFloat(view, at, value)
@@ -187,7 +188,7 @@ export function unpackedHistograms(bytes: Uint8Array, reused: ReusedBuckets | nu
   return samples
 }
 
-// The reader's view ends with the list, so it throws if one of these reads too far.
+// The reader's view ends with the list, so the `read…` functions throw if they read too far.
 
 function readSample(reader: ByteReader, reused: ReusedBuckets | null): BatchHistogram {
   return {
@@ -216,6 +217,7 @@ function readByte(reader: ByteReader): number {
   return reader.view.getUint8(reader.position++)
 }
 
+/** Skips the id of a structure, or its definition at its first use. Returns the same reader. */
 function behind(reader: ByteReader, { id, definition }: Structure): ByteReader {
   if (readByte(reader) !== id) reader.position += definition.length - 1
   return reader

@@ -21,20 +21,20 @@ export type BatchDeletion = Readonly<{
   matchers: readonly Matcher[]
   startMs: number
   endMs: number
-  /** The keys of the foreign blocks that the live nodes knew at that time. Releases before 0.3 ignore them. */
+  /** The keys of the foreign blocks that live nodes knew at the time of deletion. Releases before 0.3 ignore them. */
   imports?: readonly string[]
   /**
-   * It also applies to the foreign blocks that a node had before this time. Releases before 0.4 ignore this and the
-   * fields below.
+   * The deletion also applies to the foreign blocks that a node had before this time. Releases before 0.4 ignore this
+   * and the fields below.
    */
   arrivedBeforeMs?: number
   request?: DeletionRequest
-  /** A shard skips it if its ledger has the request. */
+  /** If set, a shard skips the deletion if its ledger (its list of applied deletions) already covers the request. */
   isRepeat?: boolean
-  /** Stands for all requests in the shard's ledger, within these times, except those with the ids in `known`. */
+  /** Applies all requests in the shard's ledger again, within these times, except those whose ids are in `known`. */
   reapplies?: Readonly<{ startMs: number; endMs: number; known: readonly string[] }>
 }>
-/** A deletion as it is known outside the log. Its `endMs` spares the samples that were yet to come. */
+/** A deletion as it is known outside the log. `endMs` is capped, so that samples that come later are not deleted. */
 export type DeletionRequest = Readonly<{
   id: string
   startMs: number
@@ -44,12 +44,12 @@ export type DeletionRequest = Readonly<{
   owner?: readonly string[] | undefined
   /** The address of the bucket that it was made for; '' if there was none. Missing before release 0.8. */
   bucket?: string | undefined
-  /** It came with a backup or a joining node, so its owner may be another server. */
+  /** Set if the request came with a backup or a joining node, so that its owner may be another server. */
   isInherited?: boolean | undefined
 }>
 /**
- * The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is
- * never refused.
+ * The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first. A series
+ * whose bit is set is never refused.
  */
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
 
@@ -108,8 +108,8 @@ export function unpacked<T>(bytes: Uint8Array): readonly T[] {
 }
 
 /**
- * Limits and origins are stored as a last exemplar that belongs to no series. Releases that do not know them ignore it,
- * so that they can still replay the log, where a section of their own would make them skip the whole record.
+ * Limits and origins are stored as a last exemplar that belongs to no series. Older releases ignore that exemplar, and
+ * so can still replay the log. A new section in the record would make them skip the whole record.
  */
 export function packedExemplars(
   exemplars: readonly BatchExemplar[],

@@ -1,9 +1,13 @@
 // Start times of the samples of a write batch.
 // Gauges have none, and most counters of a target share one start time, so the column is run-length encoded.
 //
-//   token <uvarint>   0  none   1  the last one again   else  that much later or earlier than the last one, by zigzag,
-//                                                             + 2
-//   after 0 and 1     how many more samples are the same <uvarint>
+// The column is a sequence of tokens (uvarint):
+//
+//   0       no start time
+//   1       the previous start time again
+//   2 …     a new start time: its zig-zag encoded difference from the previous one, plus 2
+//
+// Tokens 0 and 1 are followed by a uvarint: the number of further samples to which they apply.
 import { ByteReader, type ByteWriter } from '../../src/core/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
 

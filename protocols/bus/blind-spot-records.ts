@@ -1,7 +1,8 @@
 // The entries of the file rule-state/blind-spots, which the nodes of a hive also send each other. They have the framing
 // of rule-records.ts, and may likewise come in any order and more than once.
 //
-// A record follows one subject, such as a sender, a job or a rule:
+// A blind spot is something that monitoring has stopped seeing. A record follows one subject that could become one,
+// such as a sender, a job or a rule:
 //
 //   new ──▶ expected ──▶ missing ──▶ open ──▶ dismissed        any state ──▶ ended
 //              ▲────────────┴──────────┴──────────┘ it returns
@@ -17,14 +18,14 @@ export type Report = Readonly<{
   message: string
   /** Another metric that shows the same fault, so that an existing alert may already report it. */
   alsoShownBy?: 'vanished-metric' | 'up'
-  /** Of a dead rule. It is repaired when one of the selectors has series. */
+  /** Set only for a rule that can no longer fire. The rule is repaired when one of the selectors has series. */
   rule?: Readonly<{ id: string; repairedBy: readonly (readonly Matcher[])[] }>
 }>
 
 export type SubjectState =
   /** Present, but not yet for long enough to be missed. */
   | Readonly<{ state: 'new' | 'expected' }>
-  /** One node misses it. Any node that still sees it makes it expected again. */
+  /** One node no longer sees the subject. Any node that still sees it sets the state back to `expected`. */
   | Readonly<{ state: 'missing'; sinceMs: number }>
   | Readonly<{ state: 'open' | 'dismissed'; sinceMs: number; report: Report }>
 

@@ -116,20 +116,23 @@ export type TableRow = Readonly<{
    * intact and complete.
    */
   verified?: readonly NodeId[] | undefined
-  /** The nodes in `ready` that the shard has continued without. Releases up to 0.7 drop this field. */
+  /** Nodes in `ready` that have been down for long, and so lack newer samples. Releases up to 0.7 drop this field. */
   lost?: readonly NodeId[] | undefined
   /** Logs after the first one, in order; missing if there are none. */
   logs?: readonly LaterLog[] | undefined
 }>
 
-/** The node of local targets, such as localhost:9100. `hash` is of their `instance`, or of one target's labels. */
+/**
+ * Records which node scrapes local targets, such as localhost:9100. `hash` is the hash of their `instance`, or of one
+ * target's labels.
+ */
 export type LocalInstance = Readonly<{ hash: number; node: NodeId }>
 
 /** A node as a backup has it: by its names, and with the `hash` of each of its records of local targets. */
 export type NamedOwner = Readonly<{ name: string; formerNames: readonly string[]; hashes: readonly number[] }>
 
 export type ClusterTable = Readonly<{
-  /** Raised only when all nodes can read the new one. */
+  /** Raised only when all nodes can read the new format. */
   format: number
   /**
    * Increases with each change. A node never goes back to an older table, even if NATS has lost it. A table that is
@@ -330,8 +333,8 @@ export function nodeOf(from: ClusterTable, number: NodeId): ClusterNode | undefi
 }
 
 /**
- * The word in the names of a hive's streams and subjects that keeps it apart from other hives of its name; '' if 0.1
- * founded it.
+ * The word in the names of a hive's streams and subjects that keeps it apart from other hives of its name; '' if
+ * release 0.1 founded the hive.
  */
 export function scopeOf({ hive, foundedMs }: ClusterTable): string {
   return foundedMs === undefined ? '' : hive

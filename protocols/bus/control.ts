@@ -39,7 +39,7 @@ export function channel<Q, A>(name: string, deadlineMs = 10_000): Channel<Q, A> 
 
 /** Names a target as users know it. `scrapeUrl` '' stands for all targets of the pool. */
 export type TargetAddress = Readonly<{ scrapePool: string; scrapeUrl: string }>
-/** `file` '' stands for any; its folder does not count, because nodes may keep their files in different ones. */
+/** `file` '' stands for any file. The folder is ignored, because nodes may keep their files in different folders. */
 export type RuleGroupAddress = Readonly<{ file: string; name: string }>
 /**
  * An order to pause targets or a rule group. `of`: their scrape pool, or the name of the group.
@@ -53,7 +53,7 @@ export const pauseMsMax = 7 * 86_400_000
 /** A scrape or an evaluation may take as long as its interval. */
 const orderDeadlineMs = 120_000
 
-/** @param node one word. */
+/** @param node must be one word of a subject, without dots. */
 export function subjectOf<Q, A>(node: string, { name }: Channel<Q, A>): RequestSubject<Q, A> {
   return requestSubject(`node.${node}.${name}`)
 }
@@ -63,7 +63,7 @@ export const channels = {
   /** Nodes of release 0.1 ignore the selection. */
   activeTargets: channel<TargetSelection | null, readonly ActiveTarget[]>('scrape.active'),
   targetCounts: channel<TargetCounting, readonly TargetCount[]>('scrape.counts'),
-  /** Those of one pool; '' = all. */
+  /** The dropped targets of one pool; '' = all pools. */
   droppedTargets: channel<string, readonly DroppedTarget[]>('scrape.dropped'),
   /** Dropped targets by scrape pool, including those that are not kept for display. */
   droppedCounts: channel<null, Readonly<Record<string, number>>>('scrape.dropped-counts'),
@@ -73,9 +73,9 @@ export const channels = {
   relabelSteps: channel<Readonly<{ pool: string; labels: Labels }>, readonly RelabelStep[]>('scrape.relabel-steps'),
   /** Metadata of one metric; '' = all. */
   metadata: channel<string, readonly TargetMetadata[]>('scrape.metadata'),
-  /** The same, but each entry only once for each job. */
+  /** Like `metadata`, but with each entry only once for each job. */
   jobMetadata: channel<string, readonly TargetMetadata[]>('scrape.job-metadata'),
-  /** The same for what a node has received by remote write and OTLP. Since release 0.3. */
+  /** Like `metadata`, for what a node has received by remote write and OTLP. Since release 0.3. */
   writtenMetadata: channel<string, readonly TargetMetadata[]>('written.metadata'),
   ruleGroups: channel<null, readonly RuleGroupStatus[]>('rules.groups'),
   alertmanagers: channel<null, AlertmanagerUrls>('notifier.alertmanagers'),

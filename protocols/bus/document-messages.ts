@@ -5,9 +5,9 @@ import type { NodeId } from '../../src/core/model/ids.ts'
 export type Version = Readonly<{
   id: string
   parents: readonly string[]
-  /** Larger than that of all parents. */
+  /** Larger than the generation of every parent. */
   generation: number
-  /** Of its text; '' for a deletion. */
+  /** The hash of the document's text; '' for a deletion. */
   hash: string
   author: string
   /** Whether it was found in the file, and not saved through the server. */

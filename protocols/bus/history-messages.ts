@@ -1,12 +1,16 @@
-// The state of the history that nodes exchange (src/replication/bucket/state-exchange.ts).
-// src/storage/bucket/coverage.ts and src/storage/bucket/deletions.ts explain it, and store it in the same form.
+// What nodes exchange about the history, the samples in an object storage bucket
+// (src/replication/bucket/state-exchange.ts). src/storage/bucket/coverage.ts and src/storage/bucket/deletions.ts
+// explain this state, and store it in the same form.
+//
+// The coverage says for which times the local storage and the bucket are known to have the same samples. The sources
+// of a block are the original blocks from which it was merged. An observation is one listing of both sides' blocks.
 import type { Labels } from '../../src/core/model/labels.ts'
 import type { Matcher } from '../../src/core/model/matcher.ts'
 import type { TimeSpan } from './repair-messages.ts'
 
 /**
- * A block that the bucket should still have. `ulid` is missing between its upload and the next observation,
- * `resolutionMs` if it is 0.
+ * A block that the bucket should still have. `ulid` is missing between its upload and the next observation.
+ * `resolutionMs` is missing if it is 0.
  */
 export type ExpectedBlock = TimeSpan & Readonly<{ ulid?: string; resolutionMs?: number; sources: readonly number[] }>
 
@@ -41,8 +45,8 @@ export type Coverage = Readonly<{
 }>
 
 /**
- * `owner`: the external labels of its server. Only those that come from a ledger have `isInherited`, and `bucket` as in
- * `DeletionRequest`.
+ * `owner`: the external labels of the deletion's server. Only deletions that come from a shard's ledger have
+ * `isInherited` and `bucket`, which `DeletionRequest` in batch-parts.ts explains.
  */
 export type Deletion = TimeSpan &
   Readonly<{

@@ -269,7 +269,7 @@ function recordOf([
 const magic = Buffer.from([0xff, 0x50, 0x49, 0x31])
 const lengthBytes = 4
 const headerBytes = 12
-/** A longer frame is taken for damage. */
+/** A longer frame is treated as damage. */
 export const frameBytesMax = 2 << 20
 
 const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)

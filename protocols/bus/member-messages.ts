@@ -100,11 +100,11 @@ export type Endpoint = Address &
 export type MemberMessages = {
   greet: (request: Readonly<{ greeting: Greeting; dialed: string }>) => Readonly<{ greeting: Greeting; seenAs: string }>
   introduce: (request: Readonly<{ dialed: string }>) => Introduction
-  /** Returns those ports of the node at this address to which the receiver cannot connect. */
+  /** Tests the ports of the node at this address, and returns those to which the receiver cannot connect. */
   probe: (request: Address) => readonly number[]
   targetFiles: (request: null) => readonly TargetFile[]
   serviceFiles: (request: null) => ServiceConfiguration
-  /** These two fail until the node is ready. */
+  /** `status` and `endpoints` fail until the node is ready. */
   status: (request: null) => ClusterStatus
   endpoints: (request: null) => readonly Endpoint[]
 }

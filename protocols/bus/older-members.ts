@@ -25,7 +25,7 @@ export const firstFormats = {
   accounting: 3,
   /** Such a node is asked neither to verify its replicas nor to serve repairs. */
   repairs: 3,
-  /** Replicas read foreign blocks instead of importing them, so a node sends its brought blocks to all others. */
+  /** Replicas read foreign blocks instead of importing them, so a joining node sends its blocks to all others. */
   blockImports: 3,
   /** The planner does not wait for the disk report of such a node. */
   diskReports: 3,
@@ -110,7 +110,7 @@ export function accountingOf(table: ClusterTable): Accounting {
   return allSupport(table, 'accounting') ? 2 : 1
 }
 
-/** Those of the nodes that can verify their replicas and serve repairs. */
+/** Selects the nodes that can verify their replicas and serve repairs. */
 export function repairingNodes(table: ClusterTable, nodes: readonly NodeId[]): NodeId[] {
   return nodes.filter((node) => nodeSupports(table, node, 'repairs'))
 }
@@ -140,8 +140,8 @@ export function upgradeForArrivals(table: ClusterTable): string | null {
 }
 
 /**
- * The change after which a release that cannot read dense blocks can neither join the hive nor return to it. Null if it
- * has been made, or if a member still runs such a release.
+ * Raises the table's format, so that a release that cannot read dense blocks can neither join the hive nor return to
+ * it. Null if the format has already been raised, or if a member still runs such a release.
  */
 export function withDenseFormat(table: ClusterTable): Pick<ClusterTable, 'format'> | null {
   return table.format < denseTableFormat && allSupport(table, 'denseBlocks') ? { format: denseTableFormat } : null

@@ -1,6 +1,6 @@
 // The request and the result of an election between the two servers of an HA pair (src/ingest/ha-pairs/election/).
 
-/** What a request has of one target from one server. */
+/** Describes the samples that one remote-write request has of one target from one server (a source). */
 export type Claim = Readonly<{
   /**
    * The tenant's labels, and hashes of the labels that identify the pair and the target
@@ -12,9 +12,12 @@ export type Claim = Readonly<{
   replica: string
   /** The distinct timestamps, ascending; at least one. */
   times: readonly number[]
-  /** The newest of them with a sample that is no staleness marker; null if there is none. */
+  /** The newest of `times` that has a sample other than a staleness marker; null if there is none. */
   sampleMs: number | null
-  /** The series with the lowest rank. It shows the interval, and which servers send equal series. */
+  /**
+   * One series of the source: that with the lowest rank, which is a hash of its labels that puts `up` first. Its
+   * samples show the scrape interval, and its rank shows which servers send equal series.
+   */
   probe: Probe | null
   /** The samples have waited for so long that the leader is not expected to cover them. */
   isOverdue: boolean

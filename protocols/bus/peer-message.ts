@@ -81,7 +81,7 @@ export type PeerRequest =
   | OperationRequest
   | HintRequest
   | GossipRequest
-  /** Passes the records of rules and of incidents in the same way (rule-records.ts, incident-records.ts). */
+  /** Like `GossipRequest`, for the records of rules and of incidents (rule-records.ts, incident-records.ts). */
   | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'rules' }>)
   | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'incidents' }>)
   | RepairRequest
@@ -122,11 +122,11 @@ export type PeerView = Readonly<{
   ends: readonly Offset[]
   /** The position of the node's replica: the first offset of its log and its last offset. Null if it has no replica. */
   places: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
-  /** Of the applied records that the node wrote, the offset of the newest that it can no longer resend; 0 if none. */
+  /** The offset of the newest applied record that the node wrote and can no longer resend; 0 if there is none. */
   applied: readonly Offset[]
   /**
-   * Of all records that the node wrote, the offset of the newest that a replica has acked. If the log is lost, the node
-   * resends those after `applied`.
+   * The offset of the newest record that the node wrote and a replica has acked. If the log is lost, the node resends
+   * the records after `applied`.
    */
   acked: readonly Offset[]
   /** Whether NATS has just confirmed the end of the log. */

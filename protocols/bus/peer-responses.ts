@@ -33,7 +33,7 @@ export type PushgatewayResponses = Readonly<{ digests: GroupDigests; read: Uint8
 /** Whether the responding node reaches the requesting one, and whether it is available itself (/-/available). */
 export type Reachability = Readonly<{ isReached: boolean; isAvailable: boolean }>
 
-/** By kind: what this release responds, and what callers get of any release. */
+/** The response to each kind of request, as this release sends it. Callers get this form from older releases too. */
 export type PeerResponses = Readonly<{
   /** One response of the operation for each storage worker that has run it. */
   ask: unknown[]

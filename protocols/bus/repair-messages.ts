@@ -31,7 +31,7 @@ export type ReplicaSummary = Readonly<{
   settled: TimeSpan
   /** Changes with each deletion that the replica applies. */
   deletions: number
-  /** Set if retention rules act, or have acted, on the replica: it may lack the samples before these. */
+  /** Set if retention rules act, or have acted, on the replica: it may lack samples before these cutoffs. */
   cutoffs?: Cutoffs | undefined
 }>
 

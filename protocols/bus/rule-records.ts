@@ -31,7 +31,7 @@ export type Alert = {
   validUntilMs: number | null
   keepFiringSinceMs: number | null
   /**
-   * Of a pending alert: the resolved alert that it replaced. If the pending alert never fires, the earlier resolution
+   * The resolved alert that this pending alert has replaced. If the pending alert never fires, the earlier resolution
    * is sent again, because an Alertmanager may have missed it.
    */
   replaced?: Alert | undefined
@@ -73,7 +73,7 @@ export type RecordEntry = RuleAddress &
     /** A packed RuleRecord. Only the node that evaluates the rule unpacks it. */
     body: Uint8Array
     /**
-     * Of a recording rule: queries before this time lack some of its samples. Release 0.5 neither sets nor reads it.
+     * Only for a recording rule: queries before this time lack some of its samples. Release 0.5 does not use it.
      */
     incompleteUntilMs?: number
   }>
@@ -85,8 +85,8 @@ export type UptimeEntry = Readonly<{
   /** When some server was scraping, in order. */
   periods: readonly Period[]
   /**
-   * The parts of earlier periods that came again, or will, because the sender's clock was set back. Only the sender
-   * uses them.
+   * The parts of earlier periods whose wall times occur a second time, because the sender's clock was set back. Only
+   * the sender uses them.
    */
   repeated: readonly Period[]
   /** When samples last came by remote write or OTLP. */

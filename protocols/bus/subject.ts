@@ -19,7 +19,7 @@ export const streamSubject = <Request, Piece>(name: string) => name as StreamSub
 
 /** A value as JSON, for the messages that have always been sent in that form. `json` exists only for the compiler. */
 export type JsonText<Value> = string & { readonly json: Value }
-/** The same in UTF-8. */
+/** Like `JsonText`, as UTF-8 bytes. */
 export type JsonBytes<Value> = Uint8Array & { readonly json: Value }
 
 export const encodeJsonText = <Value>(value: Value) => JSON.stringify(value) as JsonText<Value>

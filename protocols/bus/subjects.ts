@@ -58,7 +58,7 @@ export type SetupSummary = Readonly<{
   receivers?: ReceiverStatus
   /** The number of the sender's targets that no other member knows. */
   soleTargets?: number
-  /** The hashes of the labels of those targets of the sender whose label `__promhive_node__` names it. */
+  /** The hash of the labels of each target whose label `__promhive_node__` names the sender. */
   labelledTargets?: readonly number[]
 }>
 

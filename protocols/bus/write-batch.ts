@@ -175,8 +175,8 @@ export function modulusOfRecord(record: Uint8Array): number {
 }
 
 /**
- * Whether a record deletes nothing: then it may be applied twice, because samples that are there already change
- * nothing.
+ * Whether a record may be applied twice, which is so if it has no deletions. Appending a sample that is already stored
+ * changes nothing.
  */
 export function isRepeatable(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
@@ -292,7 +292,7 @@ export class WriteBatchBuilder {
     return this.length === 0 && this.#histograms.byteLength === 0
   }
 
-  /** Number of refs that the next record releases: the first of those that wait. */
+  /** The number of refs that the next record releases, from the start of the queue. */
   get releaseCount(): number {
     return this.releasesNow ? Math.min(this.#released.length, this.#releasesMax) : 0
   }
@@ -397,7 +397,7 @@ export class WriteBatchBuilder {
     const size = this.#refs.length * 2
     const refs = new Uint32Array(size)
     refs.set(this.#refs)
-    // as bits: the staleness marker must not pass through a number
+    // Values are copied as bits, because a staleness marker is a NaN whose exact bits must be preserved
     const bits = new Uint32Array(size * 2)
     bits.set(this.#bits)
     const times = new Float64Array(size)

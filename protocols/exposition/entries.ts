@@ -1,5 +1,6 @@
-// An exposition of any format as a sequence of plain entries: for the keyed scrape, tools and tests. The layout-cached
-// scrape (src/ingest/scrape/layout-scrape.ts) reads lines itself and must produce the same samples.
+// Represents an exposition of any format as a sequence of plain entries, for tools, tests and the scrapes that look up
+// each series by its key. The faster scrape, which compares a response with the previous one
+// (src/ingest/scrape/layout-scrape.ts), reads lines itself and must produce the same samples.
 import { compareText, keyPart, metricName, type Labels } from '../../src/core/model/labels.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import type { MetricType } from '../../src/core/model/metadata.ts'

@@ -48,7 +48,7 @@ const metricTag = { label: 10, gauge: 18, counter: 26, summary: 34, untyped: 42,
 const labelTag = { name: 10, value: 18 } as const
 /** The value of a counter, gauge or untyped metric. */
 const valueTag = 9
-/** Of a summary or histogram, whose parts are quantiles or buckets. A bucket has the same two tags for its count. */
+/** The tags of a summary or histogram. A `part` is a quantile or a bucket. A bucket uses the same two count tags. */
 const compoundTag = { count: 8, sum: 17, part: 26, floatCount: 33 } as const
 const quantileTag = { quantile: 9, value: 17 } as const
 const upperBoundTag = 17
@@ -381,7 +381,7 @@ function moveDelimited(out: ByteWriter, message: ByteWriter): void {
 
 /**
  * Escapes names for a scraper that asked for this escaping. If two labels of a metric then have the same name, the one
- * that had it before is kept, so that `tenant.id` cannot replace `tenant_id`; otherwise the first one.
+ * that needed no escaping is kept, so that `tenant.id` cannot replace `tenant_id`. If both were escaped, the first is.
  */
 export function escapeFamily(family: PushedFamily, escaping: NameEscaping): PushedFamily {
   if (escaping === 'allow-utf-8') return family

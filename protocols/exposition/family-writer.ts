@@ -1,6 +1,6 @@
 // The calls that write an exposition: one for each family, then one for each of its rows.
 // A row is a series, or all series of one histogram or summary.
-// Its owner writes its labels directly to the output, so that no string or object is created for a row.
+// The caller writes a row's labels directly to the output (`RowLabels`), so that no string or object is made for a row.
 //
 //   family(head) ─▶ number | histogram | summary, one call per row ─▶ family(head) ─▶ … ─▶ finish()
 import type { ByteWriter } from '../../src/core/base/bytes.ts'

@@ -108,7 +108,10 @@ export class TextSampleWriter implements SampleWriter {
   }
 }
 
-/** Writes each sample as an entry of the field `metric` of an io.prometheus.client.MetricFamily. */
+/**
+ * Writes each sample as an entry of the field `metric` of an io.prometheus.client.MetricFamily. The numbers are field
+ * numbers of client_model's metrics.proto, and `number * 8 + wire type` is the tag of a field.
+ */
 export class ProtoSampleWriter implements SampleWriter {
   readonly #out: ProtoWriter
 

@@ -17,7 +17,7 @@ export class Fingerprint {
   high = 0
   low = 0
 
-  /** @param seed unknown to targets. */
+  /** @param seed must be unknown to targets, so that they cannot provoke collisions. */
   reset(seed: number): void {
     this.high = seed | 0
     this.low = ~seed

@@ -24,7 +24,7 @@ const formats: Readonly<Record<string, ExpositionFormat>> = {
 
 /** Appends `scheme` to protocols that support escaping. The last entry accepts any format. */
 export function acceptHeader(protocols: readonly ProtocolName[], scheme: string): string {
-  // the weights of Prometheus 3.16, which has six protocols
+  // Starting at 7 gives the same weights as Prometheus 3.16, which has six protocols
   let weight = Math.max(7, protocols.length + 1)
   const parts: string[] = []
   for (const protocol of protocols) {
@@ -39,7 +39,9 @@ export function acceptHeader(protocols: readonly ProtocolName[], scheme: string)
 /**
  * The format that the Content-Type gives. Throws PromhiveError SCRAPE if the header is missing,
  * invalid or unknown and there is no fallback.
- * @param contentType '' if the header is missing.  fallback: '' = none.  hasOpenMetrics2: --enable-feature=openmetrics2.
+ * @param contentType '' if the header is missing.
+ * @param fallback the protocol to assume in these cases; '' for none.
+ * @param hasOpenMetrics2 whether --enable-feature=openmetrics2 is set.
  */
 export function formatOf(
   contentType: string,

@@ -26,7 +26,7 @@ const LF = 10
 const QUOTE = 34
 const BACKSLASH = 92
 
-/** Bits: 1 can start a label name, 2 can start only a metric name (the colon), 4 is a digit. */
+/** The class of each byte, as bits: 1 can start a label name, 2 can start only a metric name (`:`), 4 is a digit. */
 export const classes = buildClasses()
 function buildClasses(): Uint8Array {
   const table = new Uint8Array(256)
@@ -81,7 +81,7 @@ export abstract class LineReader {
   position = 0
 
   // the current entry
-  /** Its first byte that is not blank. */
+  /** The offset of the entry's first byte that is not blank. */
   start = 0
   /** The end of the name and labels; for metadata and comments, the end of the entry. */
   prefixEnd = 0
@@ -113,8 +113,8 @@ export abstract class LineReader {
   protected readonly number = new Float64Array(1)
 
   /**
-   * @param bytes must end with a line feed, see `terminated`. @param bodyBytes length of the body without an added line
-   * feed.
+   * @param bytes must end with a line feed, see `terminated`.
+   * @param bodyBytes the length of the body without an added line feed.
    * @param place the lines and bytes before `bytes`, if they are a part of a body.
    */
   open(bytes: Uint8Array, bodyBytes: number, place: TextPlace = wholeBody): void {

@@ -81,7 +81,7 @@ function readLongNumber(bytes: Uint8Array, start: number, end: number, out: Floa
   return end
 }
 
-/** Each digit can match in only one way, so that a long text that is no number is rejected in linear time. */
+/** Each digit can match in only one way, so that a long text that is not a number is rejected in linear time. */
 const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
 const infinite = /^([+-]?)inf(?:inity)?$/i
 

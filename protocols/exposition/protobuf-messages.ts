@@ -30,14 +30,14 @@ export type HistogramMessage = {
 }
 
 /**
- * The fields of the positive or negative buckets. Lists that grew anew for each message would be most of the garbage of
- * a scrape.
+ * The fields of the positive or the negative buckets of a native histogram. The arrays are reused, because new ones for
+ * each message would be most of the garbage that a scrape produces.
  */
 export class SideMessage {
   readonly spans: Span[] = []
   readonly deltas: number[] = []
   readonly floats: number[] = []
-  // The lists may be longer than these
+  // The numbers of entries in use. The arrays may be longer, with leftovers of earlier messages.
   spanCount = 0
   deltaCount = 0
   floatCount = 0
@@ -96,7 +96,7 @@ export class MetricMessage {
       switch (tag) {
         case 10: {
           const labelEnd = messageEnd(reader, end)
-          // enough labels to show that the series has too many; other series are not affected
+          // Keeps at most one label beyond the limit, which is enough to reject this series without failing the others
           if (this.labelCount <= limits.labelsPerSeriesMax) {
             this.labelRanges[this.labelCount * 2] = reader.pos
             this.labelRanges[this.labelCount++ * 2 + 1] = labelEnd
@@ -295,8 +295,8 @@ function readDeltas(reader: Reader, tag: number, end: number, into: SideMessage)
     return
   }
   deltas[into.deltaCount++] = svarint(reader)
-  // Go's client repeats the tag for each bucket. Those of up to three bytes are read here, and the others by the next
-  // call
+  // Go's client repeats the tag for each bucket. This fast path reads further deltas of up to three bytes. A longer
+  // one is left to the next call.
   const { buf } = reader
   let at = reader.pos
   let count = into.deltaCount

@@ -140,8 +140,8 @@ export class ProtobufCursor implements ExpositionCursor {
   }
 
   /**
-   * A histogram has those of its native part if there are any, else those of its classic buckets; only exemplars with a
-   * time.
+   * The exemplars of the current series. For a native histogram, these are its native exemplars, or else the exemplars
+   * of its classic buckets. In both cases, exemplars without a time are omitted.
    */
   exemplars(): readonly Exemplar[] {
     const metric = this.#metric
@@ -232,7 +232,8 @@ export class ProtobufCursor implements ExpositionCursor {
   #readMetric(index: number): void {
     const metric = this.#metric.read(this.#metrics[index * 2]!, this.#metrics[index * 2 + 1]!)
     const { labelRanges, labelCount, values } = metric
-    // Unlike in text, Prometheus takes the same labels in another order for a repetition, which counts for no limit
+    // The fingerprint ignores the order of labels. In protobuf, unlike in text, Prometheus treats the same labels in
+    // another order as a duplicate of the series, which counts towards no limit.
     this.#ofLabels.reset(this.#seed)
     for (let i = 0; i < labelCount * 2; i += 2) {
       this.#ofLabel.reset(this.#seed)

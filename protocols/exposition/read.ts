@@ -16,8 +16,8 @@ export function readEntries(body: Uint8Array, format: ExpositionFormat, options:
 }
 
 /**
- * @param seed of the fingerprints.
- * @param buckets may receive those of native histograms.
+ * @param seed for the hashes that identify series (fingerprint.ts).
+ * @param buckets reusable memory for the buckets of native histograms. Only the protobuf format uses it.
  */
 export function openCursor(
   body: Uint8Array,

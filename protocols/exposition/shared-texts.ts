@@ -1,9 +1,9 @@
-// Names and help texts are the same in every response, and for all targets of a kind. Finding the string of an earlier
-// response is faster than decoding, and lets the targets share it.
+// A cache of decoded names and help texts. These are the same in every response, and for all targets of a kind. Finding
+// the string of an earlier response is faster than decoding, and lets the targets share it.
 import { commonPrefix, viewOf } from '../../src/core/base/byte-ranges.ts'
 import { hashRange } from '../../src/core/model/label-bytes.ts'
 
-/** Limit of the bytes of all texts, and of one. */
+/** The size limits for the whole cache, and for a single text. */
 export const sharedBytesMax = { all: 1 << 19, one: 1 << 10 }
 /** Charged for each text, to bound the number of short ones. */
 const entryBytes = 32

@@ -1,6 +1,6 @@
 // Checks the text format as strictly as client libraries read it, for `promhive tool check metrics`:
 // a scrape accepts repeated metadata and labels.
-// The scrape's parser has read the lines before and accepted them. Source: prometheus/common expfmt/text_parse.go.
+// The input must already have passed the scrape's parser. Source: prometheus/common expfmt/text_parse.go.
 import { hiddenCharacter } from '../../src/core/base/hidden-characters.ts'
 import { isLegacyLabelName, isLegacyMetricName } from '../../src/core/model/labels.ts'
 import { parseGoFloat } from '../../src/core/model/number-text.ts'
@@ -114,8 +114,8 @@ function isHistogram({ type }: Family): boolean {
 }
 
 /**
- * Reads names as written, with their values. The name of the metric has no value. Returns a text if there is a problem:
- * its description.
+ * Reads the labels between the braces, without decoding them. A quoted metric name appears as a label without a value.
+ * On a syntax error, returns its description instead.
  */
 function readLabels(line: string, from: number): [name: string, value: string | undefined][] | string {
   const labels: [string, string | undefined][] = []

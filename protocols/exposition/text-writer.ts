@@ -25,7 +25,7 @@ const close = 0x7d
 const space = 0x20
 const newline = 0x0a
 
-/** The beginnings of a family's lines. */
+/** The encoded metric names with which the lines of a family begin. */
 type Names = Readonly<{
   value: Uint8Array
   bucket: Uint8Array
@@ -121,7 +121,7 @@ export class TextWriter implements FamilyWriter {
     this.#out.u8(newline)
   }
 
-  /** Called for the first row of a family: writes the family's metadata. */
+  /** Returns the names of the current family. For its first row, also writes its HELP, TYPE and UNIT lines. */
   #begin(): Names {
     if (this.#names !== null) return this.#names
     const { name, help, kind, unit } = this.#head!
@@ -140,7 +140,7 @@ export class TextWriter implements FamilyWriter {
     return this.#names
   }
 
-  /** The encoded bounds, which are kept because rows of one family mostly have the same ones. */
+  /** The encoded label for each bound, such as `,le="0.5"`. Cached, because rows mostly share their bounds. */
   #labelsOf(bounds: ArrayLike<number>, name: 'le' | 'quantile'): readonly Uint8Array[] {
     if (bounds !== this.#bounds) {
       const print = this.#openMetrics ? printBoundLabel : formatFloatG
@@ -158,7 +158,7 @@ export class TextWriter implements FamilyWriter {
     if (more !== null) putBytes(out, more, 0, more.length)
     out.reserve(32) // the brace, the space and a number
     if (out.length > start) {
-      out.bytes[start] = open // replaces the comma
+      out.bytes[start] = open // each label begins with a comma, and the brace replaces the first one
       out.bytes[out.length++] = close
     }
     out.bytes[out.length++] = space
@@ -201,7 +201,7 @@ export function escapeHelp(text: string, openMetrics: boolean): string {
   return /[\\\n]/.test(text) ? text.replace(/[\\\n]/g, (c) => (c === '\n' ? '\\n' : '\\\\')) : text
 }
 
-/** Copies a short piece: for these, a loop is faster than creating the view that `set` needs. */
+/** Copies a few bytes. For short ranges, a loop is faster than creating the view that `set` needs. */
 export function putBytes(out: ByteWriter, from: Uint8Array, start: number, end: number): void {
   out.reserve(end - start)
   const bytes = out.bytes

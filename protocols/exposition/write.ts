@@ -21,7 +21,7 @@ export function writtenFormat(accept: string): WrittenFormat {
   return negotiate(accept, ['text', 'openmetrics'])
 }
 
-/** The text of a sample's line, with what it was made from. */
+/** A cached line of a sample. `start` is the text before the value, and `text` the whole line. */
 type Line = {
   readonly suffix: string
   readonly labels: readonly string[]
@@ -37,8 +37,8 @@ export function writeFamilies(families: readonly MetricFamily[], format: Written
 }
 
 /**
- * Like `writeFamilies`, for the same metrics again and again. It keeps the lines of the last exposition, because few of
- * them change.
+ * Like `writeFamilies`, for writing the same metrics repeatedly. It caches the lines of the last exposition, because
+ * few of them change.
  */
 export class FamilyWriter {
   #format: WrittenFormat = 'text'

@@ -4,7 +4,7 @@
 //
 //   stream   (length, type id < 0, wire type)… (length, type id, value)
 //   uint     one byte below 128, else the negated number of bytes, then these bytes, big-endian
-//   struct   (steps to the next field that is not zero, value)… 0
+//   struct   (increase of the field number, value)… 0        Fields with a zero value are omitted.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 
 /** Structs are objects, maps are Maps. Types with an encoding of their own, such as times, are bytes. */
@@ -112,7 +112,10 @@ class GobReader {
     }
   }
 
-  /** Reads the description of a type: one of several kinds, each beginning with a name and an id. */
+  /**
+   * Reads the description of a type. The kinds are 1 array, 2 slice, 3 struct, 4 map, and 5 to 7 for types with an
+   * encoding of their own. Field 1 of each kind has the type's name and id, which `common` skips.
+   */
   #wireType(): Type {
     const kind = this.#uint()
     let type: Type | null = null
@@ -157,7 +160,7 @@ class GobReader {
     return type
   }
 
-  /** Reads the number of items that take at least one byte each. */
+  /** Reads a length or count. Each item takes at least one byte, so it must not exceed the remaining bytes. */
   #length(): number {
     const length = this.#uint()
     if (length > this.#bytes.length - this.at)

@@ -44,7 +44,7 @@ export class GobWriter {
   }
 }
 
-/** Ids of the types that every stream knows. */
+/** The id of the predefined type `string`. */
 export const gobString = 6
 
 export type GobType =
@@ -53,7 +53,11 @@ export type GobType =
   /** A type with an encoding of its own. */
   | Readonly<{ kind: 'opaque'; name: string }>
 
-/** Describes a type and gives it an id, from 64 on. */
+/**
+ * Writes the description of a type, as a gob struct: each `uint(1)` advances to the next field, and each `uint(0)` ends
+ * a struct.
+ * @param id 64 or more, because lower ids are predefined.
+ */
 export function defineType(out: GobWriter, id: number, type: GobType): void {
   out.message((into) => {
     into.int(-id).uint(type.kind === 'map' ? 4 : type.kind === 'struct' ? 3 : 5)

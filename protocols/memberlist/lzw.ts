@@ -3,6 +3,7 @@
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { ByteWriter } from '../../src/core/base/bytes.ts'
 
+// Codes below 256 are literal bytes. These two codes reset the table, and end the message.
 const clear = 256
 const end = 257
 const widthMax = 12

@@ -5,6 +5,7 @@
 //   compress 9 · fields: Algo, Buf (lzw.ts)                   label    244 · length <1b> · text
 //   checksum 12 · CRC-32 <4b> of the rest
 //
+// memberlist's "user" is the program that embeds it, here the Alertmanager.
 // Source: memberlist's net.go, state.go, label.go, protocol version 2 to 5.
 import { crc32 } from '../../src/core/base/crc32.ts'
 import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
@@ -169,7 +170,7 @@ function sourceOf(fields: Fields): Source {
   }
 }
 
-/** The bytes that a message needs in a compound packet besides its own. */
+/** The additional bytes that each message takes in a compound packet, for its length. */
 export const compoundOverhead = 2
 
 /** Encodes 1 to 255 messages as one packet. */

@@ -9,7 +9,8 @@ export type Field = Uint8Array | number | boolean | null | readonly Field[] | Fi
 export type Fields = ReadonlyMap<string, Field>
 
 /**
- * The bytes end within a value. At least the first `needed` bytes are required; the reader of a stream waits for them.
+ * Thrown if the input ends within a value. `needed` is the least length that the input must have. The reader of a
+ * stream then waits for more bytes.
  */
 export class ShortError extends Error {
   readonly needed: number

@@ -1,5 +1,6 @@
-// Streams of memberlist: one message, for some an answer, then the end. The length is not sent first, so a message is
-// decoded again whenever more bytes have arrived, until it is complete.
+// memberlist's messages over TCP. A connection carries one message and, for some types, one response. Messages have no
+// length prefix, so decoding is retried whenever more bytes have arrived, until the message is complete.
+// The "user" is the program that embeds memberlist, here the Alertmanager.
 //
 //   push-pull 6 · fields: Nodes, UserStateLen, Join · fields of each node · state of the user          answered by the same
 //   user      8 · fields: UserMsgLen · data

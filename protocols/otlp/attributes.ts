@@ -14,7 +14,7 @@ const depthMax = 32
 
 type Value = string | boolean | number | bigint | Uint8Array | null | readonly Value[] | ReadonlyMap<string, Value>
 
-/** Reads one KeyValue. The reader must be at its length. */
+/** Reads one KeyValue. The reader must be at its length prefix. */
 export function readAttribute(reader: ProtoReader): Attribute {
   const [key, value] = readPair(reader, 0)
   return [key, textOfValue(value)]

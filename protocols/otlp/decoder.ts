@@ -4,6 +4,10 @@
 //   metric    1 name  2 help  3 unit  5 gauge | 7 sum | 9 histogram | 10 exponential | 11 summary  { 1 points*   2 temporality   3 monotonic }
 //   key       scope <number> │ kind of metric │ name │ unit │ attributes … 0 │ kind of series of a histogram or summary │ bound
 //
+// `metric` lists protobuf field numbers. The code compares tags, which are the field number * 8 + the wire type: 0x2a
+// is a gauge, 0x3a a sum, 0x4a a histogram, 0x52 an exponential histogram and 0x5a a summary. `key` is the layout of a
+// series' key in the cache.
+//
 // Source: opentelemetry/proto/metrics/v1/metrics.proto; for the conversion: prometheus storage/remote/otlptranslator.
 import { ByteWriter } from '../../src/core/base/bytes.ts'
 import type { Steps } from '../../src/core/base/steps.ts'
@@ -26,7 +30,7 @@ import type { OtlpTranslation } from './series-labels.ts'
 
 export type OtlpOptions = OtlpTranslation &
   Readonly<{
-    /** Samples of target_info are half of this apart. */
+    /** The lookback of queries. Samples of target_info are generated at half this interval. */
     lookbackMs: number
     /** How deltas are handled; `refuse` reports them in the response. */
     deltas: 'refuse' | 'add up' | 'keep'
@@ -50,14 +54,14 @@ const pointsPerStep = 1_000
 /** The most samples of target_info per request, for resources whose data points are far apart. */
 const infosMax = 1_000
 
-/** Rejects one data point, whose labels are outside of the request's scope. */
+/** Rejects one data point, because the request's tenant may not write its labels. Unrelated to OTLP's scopes. */
 class OutsideOfScope extends Error {}
 
 export class OtlpDecoder extends WriteDecoder {
   readonly zeros = new StartZeros()
   /**
-   * The generated samples of target_info. They are appended separately, because their rejection is no rejection of a
-   * data point.
+   * The generated samples of target_info. They are appended separately, so that a rejected one is not reported as a
+   * rejected data point.
    */
   readonly infos = new WriteColumns()
   readonly streams: DeltaStreams
@@ -88,12 +92,12 @@ export class OtlpDecoder extends WriteDecoder {
   /** The number that `streams` has for the current resource and scope; 0 until a delta needs it. */
   #sender = 0
   /**
-   * Lengths of the beginning of the key that all data points of the metric share, and of the part that the series of a
-   * data point share.
+   * The lengths of two prefixes of `#key`. All data points of the metric share the first, and all series of the current
+   * data point share the second.
    */
   #prefixLength = 0
   #keyLength = 0
-  /** The current data point. */
+  /** The offsets of the current data point in the message. */
   #start = 0
   #end = 0
 
@@ -186,8 +190,8 @@ export class OtlpDecoder extends WriteDecoder {
   }
 
   /**
-   * Runs `work`. Returns false if it rejects the metric's labels or kind: then the metric's remaining data points are
-   * skipped.
+   * Runs `work`. If it throws a NamingProblem, reports the problem to the sender and returns false. The metric's
+   * remaining data points are then skipped.
    */
   #guarded(work: () => unknown): boolean {
     try {

@@ -94,7 +94,7 @@ export function addExplicit(total: ExplicitPoint, delta: ExplicitPoint): Explici
   }
 }
 
-/** The limit for each side. A total with more buckets gets a lower resolution. */
+/** The limit for the positive buckets, and for the negative ones. A total with more buckets gets a lower resolution. */
 const bucketsMax = 160
 
 export function addExponential(total: Histogram, delta: Histogram): Histogram {

@@ -1,5 +1,8 @@
-// Exemplars: { 2 time   3 double   4 span   5 trace   6 int   7 attributes* }. Source:
-//                                                             opentelemetry/proto/metrics/v1/metrics.proto.
+// Reads the exemplars of OpenTelemetry's data points. Their protobuf fields are:
+//
+//   Exemplar   2 time   3 double   4 span   5 trace   6 int   7 attributes*
+//
+// Source: opentelemetry/proto/metrics/v1/metrics.proto.
 import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
 import { readAttribute, type Attribute } from './attributes.ts'
@@ -7,7 +10,7 @@ import { readFixed, readMs } from './points.ts'
 
 export type PointExemplar = Readonly<{ labels: Labels; value: number; timeMs: number }>
 
-/** OpenMetrics' limit. Attributes that would exceed it are dropped; trace and span are always kept. */
+/** OpenMetrics' limit for the labels of an exemplar. Above it, only the ids of trace and span are kept. */
 const charactersMax = 128
 
 /** Reads all exemplars of a data point in [start, end), in their order. */

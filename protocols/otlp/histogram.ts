@@ -81,14 +81,14 @@ export function staleHistogram({ schema, customBounds, zeroThreshold }: Histogra
   return { isFloat: false, schema, zeroThreshold, sum: staleNaN, customBounds, counterReset: 0, ...none }
 }
 
-/** Deltas are gauges. With another hint, each sample would look like a counter reset. */
+/** Marks deltas as gauge histograms. Otherwise each of their samples would look like a counter reset. */
 function resetOf(isDelta: boolean): CounterReset {
   return isDelta ? counterReset.gauge : counterReset.unknown
 }
 
 /**
- * Converts one side. Bucket i of OpenTelemetry is bucket i + 1 of Prometheus. `down`: how often pairs of neighbours are
- * merged.
+ * Converts the positive or the negative buckets. Bucket i of OpenTelemetry is bucket i + 1 of Prometheus.
+ * @param down by how much the scale is reduced. Each step merges pairs of neighbouring buckets.
  */
 function side(
   { offset, counts }: SideCounts,

@@ -6,7 +6,7 @@
 import { PromhiveError } from '../../src/core/base/errors.ts'
 
 const pieceBytes = 32 << 10
-/** Each level scans its text again. The attributes of a data point are at level 10. */
+/** Nesting is limited because each level scans its text again. The attributes of a data point are at level 10. */
 const levelsMax = 20
 const quote = 0x22
 const comma = 0x2c

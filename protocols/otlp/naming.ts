@@ -37,7 +37,7 @@ export class MetricText {
   helpEnd = 0
   unitStart = 0
   unitEnd = 0
-  /** The tag of the field with the data points, which determines the kind of metric; 0 for none. */
+  /** The tag of the field with the data points, which determines the kind of metric (decoder.ts); 0 for none. */
   field = 0
   dataEnd = 0
   isDelta = false
@@ -95,7 +95,7 @@ export class Naming {
     return this.#labels.collisions
   }
 
-  /** @param partition of the request's tenant. */
+  /** @param partition the partition of the series cache for the request's tenant. */
   begin(reader: ProtoReader, nowMs: number, partition: number): void {
     this.#contexts.partition = partition
     this.#reader = reader
@@ -115,7 +115,7 @@ export class Naming {
     this.#scopeId = this.#contextOf(this.#resourceId, scope.message, scope.schemaUrl)
   }
 
-  /** Returns a number that identifies these bytes within an outer context. */
+  /** Returns the id of a resource or scope, found by its bytes. `outer` is the id of a scope's resource, else 0. */
   #contextOf(outer: number, first: Range, second: Range): number {
     const key = this.#contextKey
     key.length = 0
@@ -184,7 +184,7 @@ export class Naming {
     return JSON.stringify([sorted(this.#resourceAttributes()), name, version, sorted(attributes)])
   }
 
-  /** The same for the stream of deltas to which a data point belongs. */
+  /** Like `senderIdentity`, but identifies the stream of deltas to which a data point belongs. */
   streamIdentity(sender: number, metric: MetricText, point: Range): string {
     const attributes = readAttributes(this.#reader, point.start, point.end, attributeFieldOf(metric.field))
     return JSON.stringify([

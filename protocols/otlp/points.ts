@@ -7,6 +7,7 @@
 //   exponential    4 count   5 sum   6 scale   7 zero count   8 positive   9 negative    { 1 offset   2 counts* }
 //   summary        4 count   5 sum   6 { 1 quantile   2 value }*
 //
+// These are protobuf field numbers. The code compares tags, which are the field number * 8 + the wire type.
 // Source: opentelemetry/proto/metrics/v1/metrics.proto.
 import type { ProtoReader } from '../remote/protobuf.ts'
 import type { SideCounts } from './histogram.ts'
@@ -45,7 +46,7 @@ export class Point {
   quantiles: { quantile: number; value: number }[] = []
   exemplars = 0
 
-  /** Reads the message up to `end`. Calls `attribute` for each attribute, with the reader at its length. */
+  /** Reads the message up to `end`. Calls `attribute` for each attribute, with the reader at its length prefix. */
   read(reader: ProtoReader, end: number, kind: PointKind, attribute: () => void): void {
     const tags = pointTags[kind]
     this.startMs = 0

@@ -27,7 +27,8 @@ const statusType = file('Status')
 const codes: Readonly<Record<number, number>> = { 400: 3, 404: 5, 413: 8, 415: 3, 500: 13, 503: 14 }
 
 /**
- * @param contentType of the request, without parameters. Requests that are neither JSON nor protobuf get plain text.
+ * @param contentType the request's media type, without parameters. If it is neither JSON nor protobuf, the response is
+ * plain text.
  */
 export function otlpResponse(
   { status, message, rejected }: OtlpOutcome,

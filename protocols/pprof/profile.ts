@@ -62,7 +62,7 @@ export function encodeProfile(profile: PprofProfile): Uint8Array {
     locations.set(key, { id: locations.size + 1, functionId: called.id, line: frame.line })
     return locations.size
   }
-  // Each property adds to the tables that later ones list
+  // The order matters: earlier properties fill `locations`, `functions` and `strings`, which later ones list
   return profileType.encode({
     sampleTypes: profile.sampleTypes.map(valueType),
     samples: profile.samples.map(({ values, stack, labels }) => ({

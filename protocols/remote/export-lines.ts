@@ -27,7 +27,7 @@ const closingBrace = 0x7d
 const powersOfTen = Float64Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`))
 
 /**
- * Reads the complete lines with which a part of a response begins, and returns their length. `columns` holds the
+ * Reads the complete lines at the start of `part`, and returns their length in bytes. `columns` holds the
  * samples of a line while `visit` is called for it. Throws PromhiveError DECODE.
  */
 export function readExportLines(part: Uint8Array, columns: SampleColumns, visit: (labels: Labels) => void): number {
@@ -64,7 +64,7 @@ function hasAt(bytes: Buffer, at: number, expected: Buffer): boolean {
   return true
 }
 
-/** An object of texts that are neither empty nor have escapes. */
+/** Matches a JSON object whose keys and values are all non-empty strings without escapes. */
 const plainLabels = /^\{"[^"\\]+":"[^"\\]+"(?:,"[^"\\]+":"[^"\\]+")*\}$/
 
 function readLabels(json: string): Labels | null {
@@ -131,7 +131,7 @@ function readValues(bytes: Buffer, from: number, columns: SampleColumns): number
   }
 }
 
-/** False if the text is no value. Older versions write NaN and infinities without quotes. */
+/** False if the text is not a valid value. Older versions write NaN and infinities without quotes. */
 function setValue(text: string, { values, bits }: SampleColumns, index: number): boolean {
   const value = text === 'null' ? NaN : parseGoFloat(text.replaceAll('"', ''))
   if (value === null) return false

@@ -5,7 +5,10 @@
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { ByteWriter } from '../../src/core/base/bytes.ts'
 
-/** A position in a buffer. `end` is the end of the message; the buffer may be longer. */
+/**
+ * A position in a buffer. `end` is the end of the message; the buffer may be longer. To read a nested message, callers
+ * set `end` to the result of `span`, and restore it afterwards.
+ */
 export class ProtoReader {
   bytes: Uint8Array
   view: DataView
@@ -181,6 +184,7 @@ export class ProtoReader {
   wrongType(tag: number): PromhiveError {
     return this.problem(`wrong wire type ${tag & 7} for field ${tag >>> 3}`, 1)
   }
+  /** @param back how many bytes before the current position the problem is. */
   problem(what: string, back: number): PromhiveError {
     return new PromhiveError('DECODE', `proto: ${what} at offset ${Math.max(0, this.at - back)}`, { offset: this.at })
   }
@@ -193,7 +197,7 @@ export class ProtoReader {
 
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** Writes protobuf sequentially. Zero values are omitted, as in proto3, except by the `always` methods. */
+/** Writes protobuf sequentially. Zero values are omitted, as in proto3, except by `doubleAlways`. */
 export class ProtoWriter extends ByteWriter {
   int64(field: number, value: number): void {
     if (value === 0) return

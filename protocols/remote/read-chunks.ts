@@ -85,8 +85,8 @@ export function decodeFrames(bytes: Uint8Array, queries: number, frameBytesMax: 
 }
 
 /**
- * The length of the complete frames with which a part of a response begins. Throws PromhiveError DECODE for a frame
- * beyond the limit.
+ * The total length of the complete frames at the start of `bytes`. Throws PromhiveError DECODE for a frame that is
+ * larger than `frameBytesMax`.
  */
 export function wholeFramesLength(bytes: Uint8Array, frameBytesMax: number): number {
   const reader = new ProtoReader(bytes)

@@ -13,9 +13,11 @@ import { readHistogram } from './write-histogram.ts'
 const kinds: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 2, '!~': 3 }
 
 /**
- * `stepMs` is the interval between the samples that are needed: a receiver may omit others. `func` is the function or
- * aggregation that gets them, with its `grouping`, which is a list for `by` or else for `without`. `rangeMs` is that of
- * a range selector.
+ * Tells the server how the samples will be used.
+ * - `stepMs`: the interval between the samples that are needed. The server may omit others.
+ * - `func`: the function or aggregation that is applied to them.
+ * - `grouping`: the aggregation's labels. They belong to `by (…)` if `by` is true, else to `without (…)`.
+ * - `rangeMs`: the range of a range selector.
  */
 export type ReadHints = Readonly<{
   stepMs: number

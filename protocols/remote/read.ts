@@ -117,8 +117,8 @@ function readMatcher(reader: ProtoReader): Matcher {
 }
 
 /**
- * Removes equality matchers for external labels, which match all series here, although the storage does not contain
- * these labels.
+ * Rewrites each equality matcher for an external label and its value to `name=""`. Stored series lack the external
+ * labels, so the original matcher would find none of them.
  * @see prometheus filterExtLabelsFromMatchers
  */
 export function withoutExternal(matchers: readonly Matcher[], external: Labels): Matcher[] {

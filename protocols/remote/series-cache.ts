@@ -26,7 +26,7 @@ export type SeriesCacheOptions = Readonly<{
   idleMs: number
   /** Prevents senders from choosing labels whose hashes collide. */
   seed: number
-  /** For numbers that are never reused, and so may pass 2^32. */
+  /** Stores handles as floats. For handles that are never reused, and so may exceed 2^32. */
   hasWideHandles?: boolean
 }>
 
@@ -52,13 +52,16 @@ export class SeriesCache {
   #partitions = new Float64Array(256)
   #handles: Uint32Array<ArrayBuffer> | Float64Array<ArrayBuffer>
   #used = new Uint32Array(256)
+  /** For each entry, the entry that was used after it, or −1. For a free entry, the next one in the free list. */
   #successors = new Int32Array(256)
   #entryEnd = 0
+  /** The head of the list of free entries; −1 if it is empty. */
   #free = -1
   #count = 0
   #segments: (Segment | null)[] = []
   #oldest = 0
   #current = -1
+  /** The entry that was found or added last; −1 if there is none. */
   #last = -1
   #sweptAtMs = 0
   #nowMs = 0
@@ -238,6 +241,7 @@ export class SeriesCache {
     this.#last = entry
   }
 
+  /** Allocates a record, and returns its offset: the segment's index * 2^20 + the position in the segment. */
   #place(length: number): number {
     const need = recordBytes(length)
     const current = this.#current < 0 ? null : this.#segments[this.#current]!
@@ -364,6 +368,7 @@ export class SeriesCache {
   }
 }
 
+/** `end` is the number of bytes written, and `live` the number that belong to entries that are still in the cache. */
 type Segment = { bytes: Uint8Array; view: DataView; end: number; live: number }
 
 function recordBytes(length: number): number {

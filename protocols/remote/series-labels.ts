@@ -110,7 +110,7 @@ export class LabelRanges {
 /**
  * Appends the canonical bytes of the labels in bytes[start, end), a part of a version 1 message, if they have the form
  * of nearly all series: sorted, with texts in ASCII that are not empty, each label shorter than 128 bytes.
- * These bytes then are the message's without its tags.
+ * The canonical bytes are then those of the message without the tags and the outer length of each label.
  * @returns false, with `into` unchanged, if the labels have to be read and checked one by one.
  */
 export function usualLabels(bytes: Uint8Array, start: number, end: number, into: ByteWriter): boolean {
@@ -118,7 +118,7 @@ export function usualLabels(bytes: Uint8Array, start: number, end: number, into:
   into.reserve(end - start)
   const out = into.bytes
   let to = into.length
-  let all = 0
+  let all = 0 // all bytes and lengths, combined by OR: below 0x80 if the texts are ASCII and each length takes one byte
   let isNamed = false
   let lastName = 0
   let lastLength = 0

@@ -172,8 +172,8 @@ function decodeUsual(
 }
 
 /**
- * Copies one word after the other, so the target may begin eight bytes after the source. Optimized code creates no
- * BigInt.
+ * Copies two 8-byte words in turn, so the ranges may overlap if the target begins at least eight bytes after the
+ * source. Optimized code creates no BigInt.
  */
 const copy16 = (from: DataView, source: number, to: DataView, target: number): void => {
   to.setBigInt64(target, from.getBigInt64(source, true), true)
@@ -203,7 +203,7 @@ const table = new Uint16Array(1 << tableBits)
 export function encodeSnappy(bytes: Uint8Array): Uint8Array {
   const most = 32 + bytes.length + Math.ceil(bytes.length / 6)
   if (most > roomBytesMax) return encodeInto(bytes, new Uint8Array(most))
-  // allocating zeroed memory for each block would take a tenth of the time
+  // `room` is a reused buffer: allocating zeroed memory for each block would take a tenth of the encoding time
   if (most > room.length) room = new Uint8Array(Math.min(roomBytesMax, most * 2))
   return encodeInto(bytes, room).slice()
 }

@@ -36,8 +36,8 @@ export class StartZeros {
     this.#newest.set(handle, timeMs)
     this.#oldestMs = Math.min(this.#oldestMs, timeMs)
     if (startMs === 0 || startMs >= timeMs || startMs <= newestMs) return null
-    // A series has a handle for each order of its labels, so any preceding sample may be its own, which the zero must
-    // not overtake
+    // A series has one handle for each order in which its labels are sent. So any preceding sample may belong to this
+    // series, and the zero may only be appended first if it is older than all of them.
     return startMs < this.#oldestMs ? 'first' : 'between'
   }
 
@@ -54,7 +54,7 @@ export class StartZeros {
     }
   }
 
-  /** The same for the native histogram that was added last. Called after adding. */
+  /** Like `before`, for a native histogram. Must be called after the histogram is added. */
   beforeLastHistogram(columns: WriteColumns): void {
     const { histograms } = columns
     const { handle, timeMs, startTimeMs = 0, histogram } = histograms.at(-1)!
@@ -73,7 +73,7 @@ export class StartZeros {
   async append(appender: Appender, columns: WriteColumns): Promise<AppendResult | null> {
     const { handles, times, histograms } = this.#first
     const { length } = handles
-    // both are handed over before waiting for either
+    // Both appends are started before either is awaited
     const zeros =
       length + histograms.length === 0
         ? null

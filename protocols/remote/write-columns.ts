@@ -24,7 +24,7 @@ export class WriteColumns {
     this.times = new Float64Array(this.handles.length)
   }
 
-  /** Adds the handles that have a staleness marker, once for each batch. */
+  /** Adds the handles of series with a staleness marker to `into`. Further calls for the same batch do nothing. */
   takeEnded(into: Set<number>): void {
     if (this.#areEndedTaken || this.isEmpty) return
     this.#areEndedTaken = true
@@ -56,7 +56,7 @@ export class WriteColumns {
     this.values[i] = value
     this.times[i] = timeMs
   }
-  /** Adds a float of another batch. */
+  /** Copies a float sample from another batch. */
   copy(from: SampleBatch | WriteColumns, index: number): void {
     this.add(
       from.handles[index]!,

@@ -24,7 +24,7 @@ const problemsMax = 20
 /** The number of scopes whose cache partitions are remembered. Series of forgotten ones are opened again. */
 const partitionsMax = 10_000
 
-/** A sweep reads the whole cache, so ended series start one only when they are this part of it. */
+/** A sweep reads the whole cache, so series with a staleness marker only trigger one above this fraction of it. */
 const endedPartMax = 1 / 64
 
 const lenient = new TextDecoder()
@@ -61,8 +61,8 @@ export abstract class WriteDecoder {
   #loose: SeriesHandle[] = []
   #scope: Scope | null = null
   /**
-   * The partitions of the cache by the text of their scopes. Numbers are never reused; 0 is that of unrestricted
-   * requests.
+   * The number of each scope's partition of the cache, by the scope's text. Numbers are never reused. Unrestricted
+   * requests use partition 0.
    */
   readonly #partitions = new Map<string, number>()
   #partitionLast = 0
@@ -126,8 +126,8 @@ export abstract class WriteDecoder {
   }
 
   /**
-   * Releases ended and idle series, which count for the limits until then, and refused ones, so that they are tried
-   * again. Not during decoding.
+   * Releases ended and idle series, which count towards the series limits until they are released. Also releases
+   * refused series, so that they are tried again. Must not be called during decoding.
    */
   sweep(nowMs: number, idleMs?: number): void {
     const ended = this.#ended
@@ -231,7 +231,7 @@ export abstract class WriteDecoder {
     return this.metadata !== null && this.#recent.add(this.cache.partition, this.reader.view, start, end)
   }
 
-  /** A text of the message for metadata. Invalid UTF-8 in it is no reason to refuse samples. */
+  /** A text of the message for metadata. Invalid UTF-8 is replaced, because it must not cost any samples. */
   protected textAt(start: number, end: number): string {
     return lenient.decode(this.reader.bytes.subarray(start, end))
   }

@@ -4,7 +4,7 @@ import { labelPairs, labelValue, type Labels } from '../../src/core/model/labels
 import { metricTypes, type MetricType } from '../../src/core/model/metadata.ts'
 import { protoFile } from '../proto-file.ts'
 
-/** `family` is the name of its metadata. */
+/** `family` is the name of the metric family, by which the metadata of the series is found. */
 export type SentSeries = Readonly<{ labels: Labels; family: string; value: number; timeMs: number }>
 export type SentMetadata = Readonly<{ family: string; type: MetricType; help: string; unit?: string }>
 

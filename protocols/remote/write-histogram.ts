@@ -37,6 +37,8 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
   reader.end = end
   while (reader.at < end) {
     const tag = reader.tag()
+    // A tag is the field number * 8 + the wire type. Fields 8 to 10 are the spans, deltas and float counts of the
+    // negative buckets, and 11 to 13 those of the positive ones. Repeated numbers have two tags: packed and unpacked.
     switch (tag) {
       case 8:
         count = reader.uint64()
@@ -112,8 +114,9 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
 }
 
 /**
- * One field of the buckets of one sign.
- * @param tag as for negative buckets: the fields for positive ones have numbers three higher.
+ * Reads one field of the positive or the negative buckets: a span, deltas or float counts.
+ * @param tag the field's tag for negative buckets. The field numbers for positive ones are higher by 3, so the caller
+ * subtracts 24 from their tags.
  */
 function readBuckets(reader: ProtoReader, tag: number, spans: Span[], deltas: number[], counts: number[]): void {
   if (tag === 66) readSpan(reader, spans)

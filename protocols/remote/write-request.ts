@@ -16,7 +16,7 @@ import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { putHistogram } from './read.ts'
 import { encodeSnappy } from './snappy.ts'
 
-/** The position of a series' labels, in the builder's encoding. */
+/** The labels of a series as `WriteRequestBuilder.form` has encoded them, in bytes[start, end). */
 export type SeriesForm = { bytes: Uint8Array; view: DataView; start: number; end: number }
 export type SentExemplar = Readonly<{ labels: readonly string[]; value: number; timeMs: number }>
 
@@ -33,8 +33,8 @@ export interface WriteRequestBuilder {
   /** `low` and `high` are the bits of the value, which distinguish stale markers from other NaNs. */
   sample(series: SeriesForm, timeMs: number, low: number, high: number): void
   /**
-   * Adds a float, given by its bits, or a histogram, with exemplars, because version 2 forbids series that have only
-   * exemplars.
+   * Adds a sample together with its exemplars, because version 2 forbids series that have only exemplars.
+   * @param value a histogram, or the bits of a float.
    */
   sampleWith(
     series: SeriesForm,
@@ -160,8 +160,8 @@ export class WriteRequestV1 implements WriteRequestBuilder {
     exemplars: readonly SentExemplar[],
   ): void {
     const out = this.#out
-    // Prometheus reads the exemplars of an entry before its histograms, and drops those of a series that does not exist
-    // yet.
+    // A histogram gets an entry of its own before the entry with its exemplars. Prometheus reads the exemplars of an
+    // entry before its histograms, and drops them if the series does not exist yet.
     if ('schema' in value) {
       out.message(1, () => {
         copy(out, series)
@@ -215,9 +215,9 @@ function copyInto(
 }
 
 const nameLabel = utf8Bytes('__name__')
-/** The second symbol in each request. */
+/** A symbol is an index in a request's table of texts. Symbol 0 is the empty text, and 1 is always `__name__`. */
 const nameSymbol = 1
-/** With type-and-unit-labels, the symbols after it. */
+/** With type-and-unit-labels, the next two symbols are always `__type__` and `__unit__`. */
 const typeLabel = utf8Bytes(metricTypeLabel)
 const typeSymbol = 2
 const unitLabel = utf8Bytes(metricUnitLabel)
@@ -412,8 +412,8 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   }
 
   /**
-   * @param typeText and unitText: symbols of the values in the labels, 0 for none. They override the metadata of the
-   * name.
+   * Encodes the metadata of a metric, and returns its position in #metadata. All parameters are symbols. `typeText` and
+   * `unitText` are the values of `__type__` and `__unit__`, or 0 for none. They override the metadata of the name.
    */
   #describeMetric(name: number, typeText: number, unitText: number): number {
     const known = this.#metadataOf(this.#textOf(name))

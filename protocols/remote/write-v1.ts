@@ -18,11 +18,9 @@ import { readHistogram } from './write-histogram.ts'
 
 const labelsTag = 0x0a
 const samplesTag = 0x12
-/**
- * A sample with its tag and length, if its time takes six bytes; and its first three bytes: this tag, this length, the
- * tag of the value.
- */
+/** The size of a sample whose time takes six bytes, including the sample's tag and length. */
 const usualSampleBytes = 18
+/** The first three bytes of such a sample, little-endian: its tag, its length, and the tag of its value. */
 const usualSampleTags = 0x091012
 
 export class WriteV1Decoder extends WriteDecoder {
@@ -218,7 +216,8 @@ export class WriteV1Decoder extends WriteDecoder {
   #scattered(start: number, end: number): void {
     const reader = this.reader
     const { bytes, view } = reader
-    // A label with a padded tag is not recognized in the copy either, and would be copied without end
+    // A tag may be padded, as a varint of several bytes. `#series` would not recognize such a label in the copy either,
+    // and the two methods would call each other forever.
     if (bytes === this.#gathered) throw reader.problem('a label with a padded tag', 0)
     const size = end - start
     if (this.#gathered.length < size) this.#gathered = new Uint8Array(size * 2)

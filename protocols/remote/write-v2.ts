@@ -27,7 +27,7 @@ export type WriteV2Options = Readonly<{
   startTimes: boolean
 }>
 
-/** Metadata comes with each series, but describes its family. */
+/** The suffixes to remove from the name of a series to get that of its family, which the metadata describes. */
 const seriesSuffixes: Partial<Record<MetricType, RegExp>> = {
   histogram: /_(bucket|sum|count|created)$/,
   gaugehistogram: /_(bucket|gsum|gcount)$/,
@@ -201,7 +201,7 @@ export class WriteV2Decoder extends WriteDecoder {
     reader.end = end
     let value = 0
     let timeMs = 0
-    // the exemplar's references are read into new memory, because messages need those of the series
+    // the exemplar's references are read into new memory, because error messages still need those of the series
     const refs = this.#refs
     const count = this.#refCount
     this.#refs = new Uint32Array(8)
@@ -257,7 +257,7 @@ export class WriteV2Decoder extends WriteDecoder {
     return ''
   }
 
-  /** Returns the handle of the series, or −1 if its labels are invalid. Checks the references. */
+  /** Returns the handle of the series, or −1 if its labels are invalid. The references must already be checked. */
   #handle(type: number, unit: number): number {
     const reader = this.reader
     const bytes = reader.bytes
@@ -302,7 +302,7 @@ export class WriteV2Decoder extends WriteDecoder {
 
   /**
    * Opens a series with type and unit labels from the metadata.
-   * No message contains the texts of these labels, so they are written out for this.
+   * The message does not contain the texts of these two labels, so all labels are first copied into a new buffer.
    */
   #openTyped(type: number, unit: number): number {
     const texts = new ByteWriter(1024)

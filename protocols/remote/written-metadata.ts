@@ -7,7 +7,7 @@ import type { Scope } from '../../src/core/model/scope.ts'
 import type { TargetMetadata } from '../bus/status.ts'
 
 type Entry = TargetMetadata['entries'][number]
-/** `entries` are by metric, the one that was sent last at the end. */
+/** `entries` is keyed by metric name, and ordered from the least to the most recently sent. */
 type Tenant = { readonly labels: Labels; readonly entries: Map<string, Entry>; bytes: number }
 
 /** The memory of an entry besides its texts. */
@@ -33,7 +33,8 @@ export class WrittenMetadata {
     const key = scope?.text ?? ''
     let tenant = this.#tenants.get(key)
     if (tenant === undefined) {
-      // A pattern is no tenant's value, so no tenant sees what was written for several of them
+      // The labels of a scope with a regex matcher contain the pattern itself. That equals no tenant's name, so no
+      // single tenant sees metadata that was written for several tenants.
       const labels = labelsFrom(new Map(scope?.matchers.toReversed().map(({ name, value }) => [name, value])))
       this.#tenants.set(key, (tenant = { labels, entries: new Map(), bytes: 0 }))
     }
@@ -52,8 +53,8 @@ export class WrittenMetadata {
   }
 
   /**
-   * Frees a tenth, from the oldest entries of tenants with more than their share, so that one tenant cannot displace
-   * the others.
+   * Shrinks to 90% of the limit. Removes the oldest entries of tenants that use more than an equal share, so that one
+   * tenant cannot displace the others.
    */
   #shrink(): void {
     const wanted = this.#bytesMax * 0.9

@@ -1,4 +1,4 @@
-// The .proto files of an Alertmanager's remote procedures.
+// The .proto files of an Alertmanager's RPC services, as tables. descriptors.ts converts them to protobuf descriptors.
 // Source: alertmanager proto/api/status/v3alpha/status.proto, grpc-proto grpc/health/v1 and grpc/reflection.
 
 /**
@@ -70,7 +70,7 @@ const statusFile: ProtoFile = {
   },
 }
 
-/** @param values the names of states, which differ between the original's descriptor and its JSON. */
+/** @param values the names of states, which differ between the descriptor and the JSON of Prometheus' Alertmanager. */
 const healthFileOf = (values: readonly string[]): ProtoFile => ({
   name: 'grpc/health/v1/health.proto',
   package: 'grpc.health.v1',
