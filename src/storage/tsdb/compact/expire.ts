@@ -36,7 +36,7 @@ const seriesPerStep = 256
 export function* findExpired(block: BlockReader, cutoffs: Cutoffs): Steps<ExpiredPart> {
   const { minTime, maxTime } = block.meta
   const cutoffOf = cutoffFinder(cutoffs)
-  // An expired series has a rule in every list, so any one of them finds it
+  // A series expires only if each list of rules in `cutoffs` has a rule for it, so the first list finds all such series
   const list = cutoffs[0] ?? []
   const ruleOf = ruleFinder(list)
   let visited = 0

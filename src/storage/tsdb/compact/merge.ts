@@ -25,7 +25,8 @@ export type SeriesFilter = Readonly<{ shard: BlockShard; keeps: (labels: Labels)
  * Compacts blocks into a new block in `parent`, in steps. The old blocks stay, and the caller deletes them when the new
  * block is open. If no sample is left, no block is written, the old ones are marked as deletable, and null is returned.
  * After an error, the old blocks are marked as failed, so that they are not tried again, and the error is thrown.
- * Damage marks only its own block, and a full disk none. `return()` ends the compaction and removes what was written.
+ * If the cause is a damaged block, only that block is marked. If it is a full disk, none is.
+ * `return()` ends the compaction and removes what was written.
  * @param joinedBytesMax see joinChunks.
  * @returns description of the new block. Its name follows from the old ones, so all nodes give the same block the same
  * name.
@@ -58,8 +59,8 @@ export function* compactBlocks(
           format === 'dense' ? chunks : joinChunks(chunks, 'pack joined', floats, samplesPerChunk, joinedBytesMax),
       }
   }
-  // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to
-  // have them all
+  // A block that lists a source is assumed to have all its samples, for example to decide what counts as uploaded.
+  // So a block that is made from the readable rest of a damaged one lists only itself
   const describe = (): BlockDescriptionToWrite =>
     sorted.some(({ isDamaged }) => isDamaged)
       ? { ...description, compaction: { ...description.compaction, sources: [ulid] } }

@@ -17,7 +17,10 @@ type Range = Readonly<{ minTime: number; maxTime: number }>
 const sampledSeriesMax = 256
 /** About what a chunk takes besides its data: length, encoding, checksum and its entry in the index. */
 const chunkOverheadBytes = 12
-/** Its multiples spread evenly, without following a period in the series, such as the modes of a CPU. */
+/**
+ * Chooses the series to sample. Its multiples spread evenly, so the choice does not follow a repeating pattern in the
+ * list of series, such as the modes of each CPU.
+ */
 const goldenRatio = (Math.sqrt(5) - 1) / 2
 
 /** The size of the samples that these blocks have in a range, by default of all. Throws if it meets damage. */
@@ -31,7 +34,7 @@ export function* plainBytes(disk: Disk, blocks: readonly BlockReader[], range?: 
   return Math.ceil(bytes)
 }
 
-/** Converts one chunk of some series, and takes it as typical of its series. */
+/** Estimates the size of the converted chunks from a sample of series. It converts one chunk of each. */
 function* chunkBytes(block: BlockReader, range: Range): Steps<number> {
   const refs = block.allSeries()
   const count = Math.min(refs.length, sampledSeriesMax)

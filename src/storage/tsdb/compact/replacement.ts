@@ -1,7 +1,8 @@
 // Writes a block that is going to replace the blocks from which its series come.
 //
-// A dense block is read back and compared with these series before it gets its name. It must not be later: a start
-// removes the parents of each block that it finds, and could not tell whether a crash had interrupted the comparison.
+// A dense block is read back and compared with these series before it is renamed to its final name. The comparison must
+// come first: at startup, the parents of each finished block are removed, and nothing would show that a crash had
+// interrupted the comparison.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { labelsEqual, printLabels, type Labels } from '../../../core/model/labels.ts'
@@ -28,7 +29,7 @@ export type Replacement = Readonly<{
   describe: () => BlockDescriptionToWrite
 }>
 
-/** A step ends at either limit. It is so short that queries of the same worker do not notice it. */
+/** A step ends at either limit. Steps are so short that queries of the same worker do not notice it. */
 const seriesPerStep = 64
 const samplesPerStep = 100_000
 const cacheBytes = 1 << 20

@@ -1,4 +1,4 @@
-// Writes extra copies of the data, with one block a window, for Thanos and other programs that reject overlapping
+// Writes extra copies of the data, with one block per window, for Thanos and other programs that reject overlapping
 // blocks. (Each shard cuts its own blocks.) The storage never reads these copies, so it loses nothing if a copy is
 // damaged or removed.
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
@@ -44,8 +44,9 @@ export function wholeUlid(startMs: number, endMs: number, owner: string): string
 }
 
 /**
- * @param blocks blocks of all shards. @param headFromMs the oldest window that is still in the head of a shard. @param
- *   present names in the directory of the copies.
+ * @param blocks blocks of all shards.
+ * @param headFromMs the start of the oldest window that is still in the head of a shard.
+ * @param present names in the directory of the copies.
  * @param owner the external labels of this server, as text.
  */
 export function planWholeBlocks(

@@ -20,8 +20,8 @@ export type Cardinality = Readonly<{
 export type HeadCardinality = Cardinality &
   Readonly<{ series?: number; fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
 /**
- * Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries
- * named there instead.
+ * Requests the `limit` largest entries of each list, leaving out those with values below `least`. If `of` is set, it
+ * requests the values of exactly the entries named there instead.
  */
 export type CardinalityRequest = Readonly<{
   limit: number
@@ -148,7 +148,7 @@ function valuesOf(
       sumOver(name, (pair) => pairs.prometheusBytes(pair) * postings.count(pair)),
     ),
     seriesCountByLabelValuePair: list(of.seriesCountByLabelValuePair, (text) => {
-      // a name may hold a = itself
+      // A label name may itself contain `=`, so each one is tried as the separator
       for (let at = text.indexOf('='); at >= 0; at = text.indexOf('=', at + 1)) {
         const count = countOf(text.slice(0, at), text.slice(at + 1))
         if (count > 0) return count
@@ -195,10 +195,12 @@ export function byValue(a: NameCount, b: NameCount): number {
 }
 
 /**
- * Finds the largest sums over several heads without fetching all their entries. An entry whose sum is large enough has,
- * in at least one head, its share of that sum. So each head first names the entries that reach this share, and then all
- * heads are asked for the values of these entries. Heads share many label values, so these are counted by their
- * fingerprints instead.
+ * Finds the largest sums over several heads without fetching all their entries. It takes three rounds:
+ * 1. The largest entries of each head give a threshold that a sum must reach.
+ * 2. With n heads, such an entry has at least 1/n of the threshold in one of them. The heads name these candidates.
+ * 3. All heads report their values for the candidates.
+ *
+ * Numbers of label values cannot be added, because heads share many values. They are counted by their fingerprints.
  * @returns labelPairs: the number of different pairs; null if there is only one head.
  */
 export async function cardinalityOfAll(

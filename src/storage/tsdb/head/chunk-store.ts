@@ -82,7 +82,7 @@ export class ChunkStore {
   readonly #openSegments = new Map<number, number>()
   /** By shard: the file number of its next segment. */
   readonly #nextFile = new Map<number, number>()
-  /** Files that no segment uses, and how many snapshots have been taken since that do not name them. */
+  /** Files that no segment uses. `snapshots` counts the snapshots taken since, which no longer name the file. */
   #unusedFiles: { shard: number; path: string; snapshots: number }[] = []
   readonly #disk: Disk
   readonly #directoryOf: (shard: number) => string
@@ -423,7 +423,7 @@ export class ChunkStore {
     return free === -1 ? this.#segments.push(null) - 1 : free
   }
 
-  /** Adds no more chunks to the shard's open segment, so that it may leave memory, and goes with its last chunk. */
+  /** Adds no more chunks to the shard's open segment, so that it may leave memory, and is freed once empty. */
   endSegment(shard: number): void {
     const index = this.#openSegments.get(shard)
     if (index === undefined) return

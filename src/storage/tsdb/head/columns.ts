@@ -13,8 +13,8 @@ export function nextCapacity(capacity: number, need: number): number {
 export class ByteArena {
   readonly pages: Uint8Array[] = []
   /**
-   * For each size: the address + 1 of the range that was freed last, or 0. Its first word names the one before it in
-   * the same way.
+   * For each size, the start of a linked list of free ranges: an address + 1, or 0 if the list is empty. The first word
+   * of a free range has the link to the next one.
    */
   readonly #free = new Uint32Array(classes)
   /** For each size: the next address in its newest page that was never used, and how many ranges follow it. */

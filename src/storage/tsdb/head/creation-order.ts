@@ -1,8 +1,11 @@
-// Sorts series by their creation, which is the order of Prometheus' answers. Shards are written one after the other, so
-// the numbers of series follow this order only within a shard: within one scrape or, after a restart, in general.
+// Sorts series by their creation time, which is the order of Prometheus' results. The numbers of series follow this
+// order only within a shard, because the series of a scrape are added shard by shard, as are all series at a restart.
 import type { Head } from './head.ts'
 
-/** Sorts by creation, and reuses `found`. Sorted series cost one look each; others cost about log2(shards) more. */
+/**
+ * Sorts by creation time, and may overwrite `found`. Takes one pass if the series are sorted already, and otherwise
+ * about log2(shards) more.
+ */
 export function byCreation(head: Head, found: Uint32Array): Uint32Array {
   const { created } = head
   const n = found.length

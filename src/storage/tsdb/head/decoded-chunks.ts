@@ -1,10 +1,10 @@
-// Samples of chunks that queries read repeatedly: dashboards read the same hours every few seconds, and decoding takes
-// much of the time of a query over many series. An open chunk is kept with the place where its decoding ended, so that
-// only its new samples are decoded. Only chunks with equal distances between their samples are kept, because they need
-// no times.
+// Caches the samples of chunks that queries read repeatedly: dashboards read the same hours every few seconds, and
+// decoding takes much of the time of a query over many series. An open chunk is kept with the place where its decoding
+// ended, so that only its new samples are decoded. Only chunks with evenly spaced samples are kept, because their times
+// need not be stored.
 //
-//   slot = number of the chunk % slots    page of 256 slots, made when one of them is used: bits u32 × 240 for each
-//                                         slot
+// The slot of a chunk is its number modulo the number of slots. A slot has the bits of up to 120 values, two u32 each.
+// Memory is allocated in pages of 256 slots, when one of them is first used.
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeXorWithin, type XorPlace } from '../chunks/xor.ts'
 
@@ -27,7 +27,10 @@ type Slots = Readonly<{
   firstTimes: Float64Array
   /** Time between two samples; 0 if there is only one. */
   steps: Float64Array
-  /** Where the decoding of each chunk ended: bits behind its count, and the window of significant bits. */
+  /**
+   * The decoder's state after the last cached sample. `positions` is in bits, after the chunk's sample count. `windows`
+   * has the XOR encoding's numbers of leading and trailing zeros, one byte each.
+   */
   positions: Uint32Array
   windows: Uint16Array
   pages: (Uint32Array | undefined)[]

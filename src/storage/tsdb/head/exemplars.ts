@@ -72,7 +72,8 @@ export class ExemplarRing {
         return true
       const isLate = exemplar.timeMs < newest.timeMs && exemplar.timeMs > newest.timeMs - windowMs
       if (isLate && times.has(exemplar.timeMs)) return true
-      // Those of one millisecond need an order too, or each scrape of a native histogram would store them all again
+      // Exemplars with the same time are ordered by value and labels. Otherwise each scrape of a native histogram would
+      // store them all again
       if (
         !isLate &&
         (exemplar.timeMs - newest.timeMs ||

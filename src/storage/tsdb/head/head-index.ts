@@ -35,8 +35,8 @@ export abstract class HeadIndex {
   readonly labelLists = new LabelLists()
   readonly knownLabels = new KnownLabels(this)
   /**
-   * The number + 1 of the series that was removed last, or 0. Its entry in `hashes` names the one before it in the same
-   * way.
+   * The start of a linked list of free series numbers: a number + 1, or 0 if the list is empty. A free number's entry
+   * in `hashes` has the link to the next one.
    */
   #freeSeries = 0
   protected readonly table = new SeriesTable()
@@ -56,8 +56,8 @@ export abstract class HeadIndex {
     if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
     const view = this.#labelView
     const hash = hashRange(view, from, to, 0) >>> 0
-    // Still has the pairs of the series before. New series come one target after the other, so that most of their pairs
-    // are the same
+    // The array still has the pairs of the previous call, which are tried first. New series arrive target by target, so
+    // most pairs are the same
     const pairs = this.#pairScratch
     let n = 0
     for (let i = from; i < to; n++) {
@@ -215,7 +215,7 @@ export abstract class HeadIndex {
    * Adds the series of a snapshot, and returns the number of the first; the others follow it. The caller sets their
    * columns. They cannot be found before `index` is called or, if the head has been in use, `indexFrom`.
    * @param labels for each series, the number of its pairs and their indexes in `pairs`, which has ids of this head.
-   * @param   uses number of series with each of the pairs.
+   * @param uses number of series with each of the pairs.
    */
   restoreSeries(
     shard: number,

@@ -47,6 +47,7 @@ export class Head extends HeadIndex {
   /** Late samples: those older than the newest sample of their series. */
   readonly outOfOrder: OutOfOrder
   readonly starts = new StartRuns()
+  /** For series from an HA pair: which of its servers they come from. */
   readonly replicas = new PairRows()
   readonly options: HeadOptions
   /** The views of paused queries. */
@@ -93,8 +94,9 @@ export class Head extends HeadIndex {
   /**
    * Appends the float at `index` of the columns.
    * Takes columns instead of numbers, because V8 allocates an object for each double in a call that it does not inline.
-   * @param times ms. @param bits two numbers for each value, the lower half first, so that the staleness marker
-   *   survives. @param isWithinBounds false: the sample is too old.
+   * @param times in ms.
+   * @param bits each value as two 32-bit halves, the lower first. Unlike doubles, they preserve a staleness marker.
+   * @param isWithinBounds false: the sample is too old.
    */
   append(series: number, times: Float64Array, bits: Uint32Array, index: number, isWithinBounds = true): Outcome {
     const { xor } = this
@@ -128,8 +130,8 @@ export class Head extends HeadIndex {
   }
 
   /**
-   * Appends samples [from, to) of the columns, all of one series, to its open chunk, until one needs more than that,
-   * such as a staleness marker: `append` takes it. They must be within bounds.
+   * Fast path: appends samples [from, to) of the columns, all of one series and within bounds, to its open chunk. Stops
+   * at the first sample that needs more work, such as a staleness marker. The caller passes that one to `append`.
    * @returns the index of that sample, or `to`.
    */
   appendRun(series: number, times: Float64Array, bits: Uint32Array, from: number, to: number): number {

@@ -1,5 +1,5 @@
-// The label sets of series that queries have returned. A later query gets the same objects, which saves making them,
-// and finds what was made from them (src/core/model/label-texts.ts).
+// Caches the label sets of series that queries have returned. A later query gets the same objects. This saves making
+// them, and lets it reuse the texts that are cached for these objects (src/core/model/label-texts.ts).
 import { labelTexts } from '../../../core/model/label-texts.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 

@@ -1,4 +1,4 @@
-// The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer
+// Caches the series that selectors match. Dashboards and rules repeat their selectors every few seconds, and the result
 // stays the same until a series of the selected metric is added, or any series is removed.
 import { newSelectionId } from '../../../core/model/label-ids.ts'
 import { labelsKey, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
@@ -102,8 +102,8 @@ class KnownSelections {
   }
 
   /**
-   * The function that gives the labels with these names.
-   * @param make makes it. Series that have the same labels should get the same object.
+   * Returns a function that gives the labels with these names for an index in the selection, cached if possible.
+   * @param make creates a function that reads them for a series. That should return the same object for equal labels.
    */
   someLabels(
     { series, someLabels }: Selection,

@@ -19,8 +19,8 @@ export class LabelLists {
   readonly #pages: Uint32Array[] = []
   #used = labelPageEntries
   /**
-   * By number of pairs: the place + 1 of the list that was freed last, or 0. Its last entry names the one before it in
-   * the same way.
+   * By number of pairs, the start of a linked list of free places: a place + 1, or 0 if there is none. The last entry
+   * of a free place has the link to the next one.
    */
   readonly #free: number[] = []
 

@@ -42,14 +42,15 @@ export class LabelPairs {
   readonly #names: { name: string; bytes: number; pairs: number[] }[] = []
   readonly #nameIndex = new Map<string, number>()
   /**
-   * The id + 1 of the pair that was removed last, or 0. Its entry in `#hashes` names the one before it in the same way.
+   * The start of a linked list of free ids: an id + 1, or 0 if the list is empty. A free id's entry in `#hashes` has
+   * the link to the next one.
    */
   #freePair = 0
   readonly #freeNames: number[] = []
   readonly #key = new ByteWriter(256)
   /**
-   * By the length and the ends of a name: the id + 1 of a pair with such a name, whose name is then compared without
-   * making a string.
+   * A cache that finds the id of a name without making a string. The index is a hash of the name's length, first byte
+   * and last byte. The entry is the id + 1 of a pair that probably has this name, or 0.
    */
   readonly #recent = new Uint32Array(256)
 

@@ -26,7 +26,7 @@ export class LateLists {
     return list !== 0 && this.#times[list]! >= startMs
   }
 
-  /** Returns the longer list. */
+  /** Returns the list with the new sample. Its first entry may have changed. */
   insert(list: number, time: number, { high, low, histogram }: LateValue): number {
     const entry = this.#allocate()
     this.#times[entry] = time

@@ -19,16 +19,16 @@ export type MemoryState = Readonly<{
 }>
 type Growth = Readonly<{ bytes: number; wasRefused: boolean }>
 
-/** The part of the memory from which on growth is limited. */
+/** The fraction of the memory at which the reserve begins. */
 export const reserveFrom = 0.9
 /** Within the reserve, the upper bound may be too high by this part of the memory. */
 const unsureMax = 0.01
 /** Series are retired only if that frees this part of the memory, because each retirement writes blocks. */
 const retiredMin = 0.02
 /**
- * Retirements may free so many times the memory in a burst, and then so many for each `age`. Without this bound, a
- * target that replaces its series every few scrapes would never be refused, and would fill the disk with blocks that no
- * query can read.
+ * Limits the rate of retirements, in multiples of the memory limit: they may free `burst` at once, and then `perAge`
+ * for each call of `age`. Without this bound, a target that replaces its series every few scrapes would never be
+ * refused, and would fill the disk with blocks that no query can read.
  */
 const retiredMax = { burst: 10, perAge: 0.5 }
 
@@ -39,7 +39,9 @@ export class MemoryAccount {
   #unsureBytes: number
   /** The memory of series that have just ceased to count, and stay in the head until their block is written. */
   #leavingBytes: number
-  /** An estimate for the series that may have ended since a retirement was last considered. */
+  /**
+   * The estimated memory of series that may have ended since a retirement was last considered. Infinity: unknown.
+   */
   #releasedBytes: number
   /** What recent retirements have freed. */
   #retiredBytes: number
@@ -48,7 +50,7 @@ export class MemoryAccount {
    * nothing.
    */
   readonly #growth: Map<string | null, Growth>
-  /** The limit of the newest record. */
+  /** The memory limit that came with the newest record. */
   bytesMax: number
 
   constructor(usage: SeriesUsage, state: MemoryState | null) {
@@ -103,8 +105,8 @@ export class MemoryAccount {
   }
 
   /**
-   * Decides whether to retire series, and books it. Returns the memory that this frees; 0 if they are not to be
-   * retired.
+   * Decides whether to retire series, and updates the account if so. Returns the memory that this frees; 0 if they are
+   * not to be retired.
    */
   retire(retirement: Retirement): number {
     if (!this.mayRetire || this.#releasedBytes < this.bytesMax * unsureMax) return 0
@@ -151,7 +153,7 @@ export class MemoryAccount {
     this.#unsureBytes += bytesAtMost
   }
 
-  /** Notes that about so much has ceased to count; without a number, that any series may have. */
+  /** Notes that about `bytes` no longer count, which makes the upper bound less exact. The default means "unknown". */
   remove(bytes = Infinity): void {
     this.#unsureBytes += bytes
   }

@@ -1,4 +1,4 @@
-// Answers questions about labels: names, values, and series.
+// Lists the label names, label values and series of a head.
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { JsonBytes } from '../../../core/model/json-bytes.ts'
 import type { Head } from './head.ts'
@@ -101,7 +101,7 @@ export function labelValues(
 /** Reading the labels of a series costs about as much as reading this many entries of posting lists. */
 const entriesPerSeries = 16
 
-/** The pairs with a name that the matching series have, if these have samples in the range. */
+/** The ids of the pairs with this label name that occur in matching series with samples in the range. */
 function pairsInRange(
   head: Head,
   name: string,

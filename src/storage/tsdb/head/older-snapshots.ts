@@ -1,9 +1,9 @@
-// Gives the snapshots of older releases today's form (snapshot.ts). Those releases ignore the fields of `meta` that
-// they do not know.
+// Converts the snapshots of older releases to the current form (snapshot.ts). Those releases ignore the fields of
+// `meta` that they do not know.
 //
-// In version 2, the sections are not packed. Version 1 has magic, version, then sections, the one of meta first, with
-// their bytes behind
-// `length u32 │ zeroes to a multiple of 8`; its open chunks have no gaps between them, and its checksum is CRC-32C.
+// In version 2, the sections are not packed. Version 1 has the magic number, the version, and then the sections, with
+// `meta` first. Each section is `length u32 │ zeroes to a multiple of 8 │ bytes`. Its open chunks have no padding
+// between them, and its checksum is CRC-32C.
 import { ByteReader, ByteWriter } from '../../../core/base/bytes.ts'
 import { crc32 } from '../../../core/base/crc32.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'

@@ -74,7 +74,7 @@ export class OpenFloats {
 
   /**
    * Appends samples [from, to) of the columns as long as they are usual and before `endMs`.
-   * @returns the index of the first that is not: see appendXorRun.
+   * @returns the index of the first sample that was not appended. See appendXorRun for which samples are usual.
    */
   appendRun(series: number, times: Float64Array, bits: Uint32Array, from: number, to: number, endMs: number): number {
     let next = from
@@ -103,7 +103,8 @@ export class OpenFloats {
 
   /**
    * Appends samples from `from` on as long as they are usual and have the time of the first, as those of a scrape do.
-   * @param seriesOf by ref: the series + 1, or 0. @returns the index of the first sample that was not appended.
+   * @param seriesOf by ref: the series + 1, or 0.
+   * @returns the index of the first sample that was not appended.
    */
   appendAcross(seriesOf: Uint32Array, samples: RefSamples, from: number, bounds: ChunkBounds): number {
     const { refs, times, bits, length } = samples
@@ -126,7 +127,7 @@ export class OpenFloats {
         continue
       }
       // Most series have the same value in every scrape.
-      // The bits of such a sample are zeros, as are those behind a chunk, so only the count is written
+      // Such a sample is encoded as zero bits, and the unused bits of a range are zero, so only the count is written
       const page = arena.page(addresses[series]!)
       const base = arena.offset(addresses[series]!)
       page[base] = (count + 1) >>> 8

@@ -4,7 +4,7 @@
 //   series ─▶ open samples, sorted as they come, at most 32 ─▶ chunks in the chunk store, a list of their own, newest first
 //
 // Chunks of one series may overlap each other and the chunks of samples in order, so readers sort.
-// If two samples have the same time, the first one to arrive counts, whenever chunks are closed.
+// If two samples have the same time, the first one to arrive wins, no matter when chunks are closed.
 // Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { forgetResets } from '../../../core/model/histogram-reset.ts'
@@ -92,7 +92,7 @@ export class OutOfOrder {
   }
 
   /**
-   * About the memory of a shard's late samples. The data of chunks is not included, because the chunk store bounds it.
+   * The estimated memory of a shard's late samples, without the data of chunks, which the chunk store bounds.
    */
   bytesOf(shard: number): number {
     return this.#bytes[shard] ?? 0

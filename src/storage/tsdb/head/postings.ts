@@ -20,7 +20,7 @@ export class Postings {
   #fresh = 0
   readonly #long: Uint32Array[] = []
   /**
-   * Lists that are not sorted since a series with a smaller number was added. They are sorted when they are next read.
+   * Pairs whose lists are out of order, because a series with a smaller number was added. The next read sorts them.
    */
   readonly #unsorted = new Set<number>()
 

@@ -30,7 +30,7 @@ export function readSeries(
 }
 
 /**
- * Appends at least the newest sample that readSeries would find. The head usually has this sample outside of the chunk.
+ * Appends at least the newest sample that readSeries would find. Usually nothing is decoded, because `head.xor` has it.
  */
 export function readNewest(
   head: Head,
@@ -113,7 +113,7 @@ export function hasOnlyFloats(head: Head, series: number, startMs: number): bool
   const { chunks } = head
   for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
     if (chunks.maxTime(link - 1) < startMs) break
-    // Only floats are counted. The encoding is in the chunk's bytes, which may have to be read from a file
+    // Only float chunks have a sample count. It is tested first, since the encoding may have to be read from a file
     if (chunks.countedSamples(link - 1) === 0 && !holdsFloats(chunks.encoding(link - 1))) return false
   }
   return true

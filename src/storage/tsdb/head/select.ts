@@ -15,7 +15,7 @@ type SeriesTest = Readonly<{ name: string; passes: Uint8Array; absent: boolean }
  * The series that pass all matchers, ascending, as a new list.
  * A matcher may pause the query, and series may be added meanwhile. So all values are tested before any series or
  * posting list is read. A new series may be left out. A removal must abort the call (read-view.ts).
- * @param shards bit set of the shards whose series are wanted; null: all.
+ * @param shards has a 1 at the index of each shard whose series are wanted; null: all.
  */
 export function selectSeries(head: Head, matchers: readonly CompiledMatcher[], shards: Uint8Array | null): Uint32Array {
   const required: (readonly number[])[] = []
@@ -118,7 +118,7 @@ function union(head: Head, pairs: readonly number[], count: number): Uint32Array
 function narrow(head: Head, found: Uint32Array, by: { pairs: readonly number[]; count: number }): Uint32Array {
   if (by.pairs.length === 1) return found.subarray(0, intersect(found, head.postings.list(by.pairs[0]!), found))
   if (by.count <= found.length * 8) return found.subarray(0, intersect(found, union(head, by.pairs, by.count), found))
-  // Far more pairs than remaining series: tests the series instead
+  // The posting lists are far longer than `found`, so it is faster to test the labels of each series
   const wanted = new Set(by.pairs)
   let n = 0
   for (let i = 0; i < found.length; i++) {

@@ -97,7 +97,7 @@ export class SeriesLimiter {
   readonly #causes = new CauseTable<Refusing>()
   /** The label pairs of the series that is being judged; −1 for those that the head lacks. */
   readonly #judgedPairs: number[] = []
-  /** About the memory of series that are in the head although they no longer count. It differs between replicas. */
+  /** The estimated memory of series that are in the head although they no longer count. Differs between replicas. */
   unusedBytes = 0
   /**
    * For the temporary head of hinted records: the limiter of the head that follows the log. Both heads share the
@@ -357,15 +357,16 @@ export class SeriesLimiter {
   }
 
   /**
-   * What new series can take before they need the memory of the unused ones; negative if they do. Null without a limit.
+   * The free memory minus that of unused series. Negative if the unused series have to be removed to make room. Null
+   * without a limit.
    */
   get spareBytes(): number | null {
     return this.#memory === null ? null : this.#memory.freeBytes - this.unusedBytes
   }
 
   /**
-   * The memory for late samples: what the series leave. Late samples never cause a refusal, because replicas differ in
-   * them.
+   * The memory for late samples: what the series leave free, but at least `lateLeast`. Late samples never cause the
+   * refusal of a series, because their memory differs between replicas.
    */
   get lateBytesMax(): number {
     const memory = this.#memory

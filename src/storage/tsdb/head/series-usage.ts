@@ -19,16 +19,16 @@ import { readInOrder } from './read.ts'
  * The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts.
  */
 export const seriesCost = { series: 320, label: 9, pair: 60, histogram: 700 } as const
-/** What any native histogram costs in the first accounting. */
+/** What any native histogram costs in version 1 of the accounting (see series-limiter.ts). */
 export const flatHistogramBytes = 1_500
 
 /**
- * What a native histogram costs more than a float: its slot, the objects around it, and the entries of its more
- * numerous full chunks.
+ * The extra memory of a native histogram series, compared with a float series: its slot, the objects around it, and the
+ * entries of its more numerous full chunks.
  */
 export function histogramBytes(slotBytes: number): number {
-  // Whether a staleness marker is stored as a histogram depends on earlier samples, which some replicas may have
-  // retired
+  // A staleness marker (`slotBytes` 0) costs nothing extra. Whether it is stored as a histogram depends on earlier
+  // samples, which some replicas may have retired
   return slotBytes === 0 ? 0 : seriesCost.histogram + slotBytes
 }
 
@@ -54,10 +54,11 @@ export type Resumption = Readonly<{ timeMs: number; slotBytes: number }>
 
 /** A series counts for this long after its last sample, or for half of a block's window if that is shorter. */
 const activeMsMax = 3_600_000
-/** The times from which series count advance in steps of this part of that time. */
+/** `activeFromMs` does not advance continuously, but in this many steps per such period. */
 const steps = 12
-/** Shorter posting lists are counted again each time. */
+/** The count of a pair is cached if its posting list has at least this length. */
 const cachedFrom = 64
+/** In place of a pair id: all series. */
 const all = -1
 
 /**
@@ -78,9 +79,9 @@ export class SeriesUsage {
   retirement = noRetirement
   accounting: Accounting = 1
   /**
-   * A replica that has removed a retired series appends its older samples in order, and counts it again. One that still
-   * has the series stores them as late samples, and must count and judge it by this instead. The keys come from
-   * `#keyOf`.
+   * Retired series that have returned with samples older than their staleness marker. A replica that has removed such a
+   * series appends these samples in order, and counts it again. A replica that still has it stores them as late
+   * samples, and uses this map to come to the same decisions. The keys come from `#keyOf`.
    */
   resumed = new Map<string, Resumption>()
   /** The numbers of active series that have been asked for, by label pair. */
@@ -91,7 +92,7 @@ export class SeriesUsage {
     this.#shard = shard
   }
 
-  /** Follows the time of the shard's newest sample. Returns whether other series count now. */
+  /** Follows the time of the shard's newest sample. Returns whether the times from which series count moved. */
   advance(maxTimeMs: number): boolean {
     const { chunkRangeMs } = this.#head.options
     const activeMs = Math.min(activeMsMax, chunkRangeMs / 2)
@@ -145,8 +146,8 @@ export class SeriesUsage {
   }
 
   /**
-   * Unlike a series' number, it survives a restart. It changes with the next sample in order, which ends the
-   * resumption.
+   * The key in `resumed`. Unlike a series' number, it survives a restart. It changes with the next sample in order,
+   * which ends the resumption.
    */
   #keyOf(series: number): string {
     return `${this.#head.hashes[series]} ${this.#head.xor.times[series]}`
@@ -156,12 +157,12 @@ export class SeriesUsage {
     return (this.#resumptionOf(series)?.timeMs ?? -Infinity) > this.retirement.idleMs
   }
 
-  /** Whether a sample that is not newer than its series is in order on a replica that has removed the series. */
+  /** Whether a sample that is out of order here may be in order on a replica that has removed the series. */
   isInOrderElsewhere(series: number, timeMs: number): boolean {
     return this.mayBeRemoved(series) && (!this.hasResumed(series) || timeMs >= this.#newestMs(series))
   }
 
-  /** Notes such a sample, which must be within bounds. */
+  /** Notes a sample for which `isInOrderElsewhere` is true. It must be within bounds. */
   resume(
     series: number,
     timeMs: number,
@@ -231,7 +232,7 @@ export class SeriesUsage {
     return single > retirable.length / 2
   }
 
-  /** What a series costs more because it is a native histogram. */
+  /** The extra memory of a series that is a native histogram; 0 for other series. */
   histogramBytes(series: number): number {
     if (this.hasResumed(series)) return histogramBytes(this.#resumptionOf(series)!.slotBytes)
     if (!this.#head.isHistogram(series) || !this.hasKeptSample(series)) return 0

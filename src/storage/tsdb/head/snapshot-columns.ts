@@ -9,7 +9,7 @@ import type { ChunkStore } from './chunk-store.ts'
 import type { Head } from './head.ts'
 import { xorBytes } from './snapshot.ts'
 
-/** Takes the series of a shard, one after the other. */
+/** Columns that are filled series by series. The members of a snapshot are the series of its shard. */
 export type MemberColumns = Readonly<{
   /** @param i index of the series within the shard. */
   add: (i: number) => void
@@ -83,7 +83,7 @@ export function localNumbers(members: Uint32Array, count: number, memory: ShortL
   return localOf
 }
 
-/** Refs have series + 1. Replaces these by numbers within the shard + 1. */
+/** Replaces each entry, a series' number in the head + 1, by its number within the shard + 1. An entry of 0 stays. */
 export function renumberRefs(refs: Uint32Array, localOf: Uint32Array): void {
   for (let i = 0; i < refs.length; i++) if (refs[i] !== 0) refs[i] = localOf[refs[i]! - 1]!
 }
@@ -214,8 +214,8 @@ class FullChunkCounter implements MemberColumns {
 }
 
 /**
- * The open chunks as they were at the first step.
- * Later samples are behind the recorded positions, except for the count in the first two bytes.
+ * Copies the open chunks as they were at the snapshot's first step. Samples that arrived since then are beyond the
+ * recorded positions, and are left out. They have also changed the count in the first two bytes, so that is reset.
  */
 export class OpenChunkBytes implements MemberColumns {
   readonly words: Uint32Array

@@ -1,5 +1,5 @@
-// Packs the sections of a snapshot in pieces. Most of a snapshot are names and columns of similar numbers, which shrink
-// to a fifth.
+// Compresses the sections of a snapshot in pieces. A snapshot mostly consists of names and of columns of similar
+// numbers, which shrink to a fifth.
 //
 //   piece   length u32 │ length when unpacked u32 │ bytes, packed with Zstandard unless both lengths are equal
 // tidy: node: Zstandard is a computation of Node's
@@ -9,7 +9,7 @@ import { freeColumn, type ShortLivedColumns } from '../../../core/base/short-liv
 
 /** Packing a piece takes about a millisecond. */
 const pieceBytes = 256 << 10
-/** Reading a piece that would shrink by less would cost more than it saves. */
+/** A piece is stored packed only if it shrinks below this fraction. Otherwise unpacking costs more than it saves. */
 const worthwhile = 0.9
 
 const packing = { params: { [constants.ZSTD_c_compressionLevel]: 1 }, chunkSize: pieceBytes }

@@ -2,10 +2,10 @@
 // The file has the state of the shard at the first step.
 //
 //   first step   copies the list of series, their columns and refs, and late samples
-//   later steps  labels and lists of full chunks: only a removal changes them, and then the caller starts again
-//                open XOR chunks: the bits up to the copied position do not change, and their memory is not used again
-//                meanwhile
-//                open histogram chunks: encoded now, or before their next sample
+//   later steps  copy the rest, which is safe for these reasons:
+//                - labels and lists of full chunks change only with a removal, and then the caller starts again
+//                - the bits of an open XOR chunk up to the copied position do not change, and its memory is not reused
+//                - an open histogram chunk that is about to get a sample is copied first
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
 import type { Steps } from '../../../core/base/steps.ts'

@@ -42,11 +42,9 @@ export type PublisherState = Readonly<{
 export type ShardState = Readonly<{
   shard: number
   applied: number
-  /**
-   * Offset where the log begins, and since when samples of which age have arrived
-   * (src/storage/shards/worker/arrivals.ts).
-   */
+  /** Offset where the log begins. */
   log: number
+  /** Which parts of the log have samples of which age (src/storage/shards/worker/arrivals.ts). */
   arrivals: Readonly<{ from: number; offsets: readonly number[]; oldestMs: readonly number[] }>
   /** Samples before this time may be missing. Undefined: none are missing. */
   lacksUntilMs?: number
@@ -60,7 +58,7 @@ export type ShardState = Readonly<{
   maxTime: number
   cutUntil: number
   totals: readonly number[]
-  /** Refs have series + 1, with the numbers of the head. */
+  /** Each publisher's `refs` maps a ref to the number of its series in the head + 1, or to 0. */
   publishers: readonly PublisherState[]
   exemplars: readonly Readonly<{ series: number; exemplar: Exemplar }>[]
 }>
@@ -78,11 +76,9 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     starts?: StartState
     /** Missing if no series is from an HA pair. */
     replicas?: SavedPairRows
-    /**
-     * For each full chunk its number of samples, or 0 (chunk-store.ts), and the series whose open chunks may have
-     * staleness markers.
-     */
+    /** For each full chunk, its number of samples, or 0 (see `samples` in chunk-store.ts). */
     samples: Uint16Array
+    /** The series whose open chunks may have staleness markers. */
     marked: readonly number[]
     /** Missing if the shard has no late samples. */
     outOfOrder?: readonly LateSnapshot[]

@@ -2,7 +2,8 @@
 // counter is reset. So each series has a list of runs: a start time, and the first sample to which it applies. Chunks
 // of the head have no start times; chunks of blocks have.
 //
-//   newest run    starts[series], from the sample at since[series] on      earlier runs    from, start, from, start, …  ascending; few series have any
+//   newest run     the start time #starts[series] applies to the samples from the time #since[series] on
+//   earlier runs   pairs of since and start time in one array, oldest first; few series have any
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import { nextCapacity } from './columns.ts'

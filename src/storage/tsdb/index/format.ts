@@ -17,8 +17,8 @@ export const seriesAlign = 16
 /** The version that is written. Versions 1 and 3 can be read as well. */
 export const indexVersion = 2
 /**
- * The index of a dense block is that of version 2 under this number. Prometheus refuses to start on an index that it
- * does not know, whereas it would skip a block with an unknown meta.json, and answer queries without its samples.
+ * The index of a dense block has the format of version 2, but this version number, so that Prometheus refuses to start.
+ * With only an unknown meta.json, Prometheus would skip the block, and answer queries without its samples.
  */
 export const denseIndexVersion = 100
 

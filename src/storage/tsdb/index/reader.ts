@@ -111,7 +111,7 @@ export class IndexReader {
     return out
   }
 
-  /** Those of the ascending series that are in a posting list, which is searched instead of decoded. */
+  /** Intersects the ascending `series` with a posting list. The list is searched in place instead of being decoded. */
   postingsAmong(offset: number, series: Uint32Array): Uint32Array {
     const { view, at, remaining } = this.#listAt(offset)
     const end = at + remaining

@@ -1,4 +1,4 @@
-// Temporary storage of the index writer: in memory for a small index, and in a file for the rest of a large one.
+// Temporary storage of the index writer. Pages stay in memory up to a limit, and all further ones go to a file.
 import { assert } from '../../../core/base/assert.ts'
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import type { Disk, DiskFile } from '../../../core/ports/disk.ts'

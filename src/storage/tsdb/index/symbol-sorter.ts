@@ -34,7 +34,7 @@ export class SymbolSorter {
     this.sorted = new SpilledList(spill)
   }
 
-  /** A symbol gets another id in each run. */
+  /** Returns a provisional id, which `sort` maps to a rank. A symbol that occurs in several runs has several ids. */
   idOf(symbol: string): number {
     const known = this.#recent.get(symbol)
     if (known !== undefined) return known

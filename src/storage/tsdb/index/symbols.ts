@@ -93,8 +93,8 @@ export class Symbols {
   }
 
   /**
-   * Series refer to symbols in random order. In a table that is much larger than the page cache, each would cost a
-   * whole page.
+   * Bypasses the page cache if the table is much larger than the cache. Series refer to symbols in random order, so
+   * each lookup would otherwise load a whole page.
    */
   #bytes(offset: number, length: number): Uint8Array {
     const file = this.#file

@@ -45,7 +45,7 @@ export class IndexWriter {
 
   /**
    * Writes `path`, and `path`.spill temporarily.
-   * @param memoryBytes for recent symbols, and as much for the start of the spill.
+   * @param memoryBytes the memory for recent symbols. The spill may use the same amount before it opens its file.
    */
   constructor(disk: Disk, path: string, memoryBytes = memoryBytesDefault) {
     this.#disk = disk

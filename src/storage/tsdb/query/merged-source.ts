@@ -233,7 +233,7 @@ function outlineOf(
 }
 
 /**
- * Adds the head to the other parts, and orders them. Of samples with the same time, the first to arrive must count, and
+ * Adds the head to the other parts, and orders them. Of samples with the same time, the first to arrive must win, and
  * the merge takes that of the last part. So the parts are in the reverse order of arrival. The head is divided where
  * necessary, because its late samples arrived after those in blocks.
  */

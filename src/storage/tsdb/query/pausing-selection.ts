@@ -44,7 +44,7 @@ export function selectWithPauses<T>(
   }
 }
 
-/** Listed values are looked up instead of being tested, so they need no pauses. */
+/** Adds `beforeMatch` to a matcher, unless it lists its values: these are looked up, not tested, and need no pauses. */
 function counted(matcher: CompiledMatcher, beforeMatch: () => void): CompiledMatcher {
   if (matcher.setMatches !== null && !matcher.isNegative) return matcher
   const matches = (value: string): boolean => {

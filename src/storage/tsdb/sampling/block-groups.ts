@@ -1,4 +1,5 @@
-// Measures each group of a block's series: the index counts them, and some of them are read.
+// Measures each group of series (groups.ts) in a block. The number of series comes from the index. The other figures
+// are estimated by reading some of them.
 import { seededRng, type Rng } from '../../../core/base/rng.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { metricNameLabel } from '../../../core/model/labels.ts'
@@ -99,7 +100,7 @@ function* measure(
   }
 }
 
-/** The index has no counts of samples, so one chunk stands for all of the series. */
+/** The index has no counts of samples, so all chunks of the series are assumed to be like a random one. */
 function estimateSamples({ chunks }: BlockReader, { chunkRefs, chunkCount }: SeriesEntry, rng: Rng): number {
   const ref = chunkRefs[rng.below(chunkCount)]!
   const bytes = chunks.read(ref, ref)

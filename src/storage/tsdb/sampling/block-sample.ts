@@ -28,8 +28,9 @@ export type BlockSample = Readonly<{
   encodedSamples: number
 }>
 
-/** So much of a long series is encoded. It fills several dense chunks, so that a short last one hardly matters. */
+/** The most samples encoded per series. They fill several dense chunks, so that a short last one hardly matters. */
 const runSamplesMax = 5_760
+/** A chunk's reference is the number of its segment file times this, plus its offset in the file. */
 const segmentRefs = 2 ** 32
 
 /** Takes a step for each series. Throws STORAGE_CORRUPT. */
@@ -78,7 +79,7 @@ export function* sampleBlock(block: BlockReader, options: SampleOptions): Steps<
 const chunkEntryBytes = 8
 
 /**
- * Divides the bytes of a block that are not chunks.
+ * Attributes the bytes of a block outside its chunk files, which are mostly its index, to series and chunks.
  * @param seriesMin a known number of series, because the description of a foreign block may lack its numbers.
  */
 export function indexCosts(
@@ -92,7 +93,10 @@ export function indexCosts(
   }
 }
 
-/** Encodes some hours of a series. The saving includes that in the index, and is a share of the chunks' bytes. */
+/**
+ * Converts some hours of a series to the dense encoding. `savedShare` is the saving in chunks and index together,
+ * relative to the size of the original chunks.
+ */
 export function encodeRun(block: BlockReader, entry: SeriesEntry, rng: Rng): { savedShare: number; samples: number } {
   const { plain, samples } = drawRun(block, entry, rng)
   const before = sizesOf(plain)

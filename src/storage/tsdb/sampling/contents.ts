@@ -7,7 +7,7 @@ import { isDense, type BlockMeta } from '../block/meta.ts'
 import type { BlockSample, SampleOptions } from './block-sample.ts'
 import { drawBySize, sumOfBytes } from './draw.ts'
 
-/** A block without its list of sources, which is long in an old one. */
+/** The part of a block's description that estimates need. It lacks the list of sources, which is long in old blocks. */
 export type BlockFacts = Readonly<{
   ulid: string
   /** Null for a foreign block. */

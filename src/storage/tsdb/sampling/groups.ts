@@ -17,9 +17,9 @@ export type GroupOptions = Readonly<{
   grouping: Grouping
   /** Only series that pass these matchers are counted; empty for all series. */
   scope: readonly Matcher[]
-  /** About so many series are read. Each group gets its share of them, but at least a few. */
+  /** Roughly how many series are read. Each group gets its share of them, but at least a few. */
   measuredMax: number
-  /** So many series of each group are also encoded, to estimate `denseBytes`. */
+  /** How many series of each group are also encoded, to estimate `denseBytes`. */
   encodedMax: number
 }>
 
@@ -40,8 +40,8 @@ export type GroupPart = Readonly<{
 export const groupsMax = 50_000
 
 /**
- * Series of one metric are much alike, and there are thousands of metrics. A selector's series differ widely, and a few
- * of them may take most of its bytes.
+ * The fewest series that are read per group. A metric needs few: its series are much alike, and there are thousands of
+ * metrics. A selector's series differ widely, and a few of them may take most of its bytes.
  */
 const measuredMin = { metric: 3, firstMatch: 100 } as const
 
@@ -78,7 +78,7 @@ function partition(series: Uint32Array, others: Uint32Array): Readonly<{ inside:
   return { inside: inside.subarray(0, insideCount), outside: outside.subarray(0, outsideCount) }
 }
 
-/** Those of the ascending `series` that are in the ascending `all`. */
+/** The intersection of two ascending lists. Searches `all` for each of the `series`. */
 export function among(all: Uint32Array, series: Uint32Array): Uint32Array {
   let low = 0
   return series.filter((one) => {

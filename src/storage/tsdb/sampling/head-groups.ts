@@ -112,7 +112,10 @@ function measureSeries(head: Head, series: number, { nowMs, weight }: { nowMs: n
   }
 }
 
-/** The shortest of the chunks' own, because a restart leaves a gap in one of them. 0 with a single sample. */
+/**
+ * The time between the samples of a series; 0 with a single sample. Takes the shortest average of any chunk, because a
+ * restart leaves a gap in one of them.
+ */
 function intervalOf(chunks: readonly ChunkData[], samples: number): number {
   let intervalMs = samples > 1 ? (chunks.at(-1)!.maxTime - chunks[0]!.minTime) / (samples - 1) : 0
   for (const { encoding, bytes, minTime, maxTime } of chunks) {

@@ -1,5 +1,5 @@
-// Measures groups of series in many blocks, with a bound on the work: of very many blocks, some are read, and each of
-// the others is assumed to be divided like the nearest one that was read.
+// Measures groups of series (groups.ts) in many blocks, with a bound on the work. If there are very many blocks, only
+// some are read. Each other block is assumed to have the same groups, in the same proportions, as the nearest read one.
 import { largest } from '../../../core/base/extremes.ts'
 import { seededRng } from '../../../core/base/rng.ts'
 import type { BlockFacts } from './contents.ts'
@@ -13,7 +13,7 @@ export type BlockGroups = Readonly<{ sizeBytes: number; parts: ReadonlyMap<Group
 export type GroupedBlock = BlockFacts & Readonly<{ groups: BlockGroups; isRead: boolean }>
 
 export type GroupTotal = Readonly<{
-  /** The most that were stored for one time, in the head or in blocks. */
+  /** The largest number of series at any one time, in the head or in blocks. */
   series: number
   headSeries: number
   /** In blocks and head. */
@@ -32,7 +32,7 @@ export type StoredGroups = Readonly<{
   isComplete: boolean
 }>
 
-/** So many blocks are read at most. A block has thousands of metrics, and some series of each are read. */
+/** The most blocks that are read. Grouping by metric costs more: some series of thousands of metrics are read. */
 export const blocksMax = { metric: 32, firstMatch: 256 } as const
 /** The series that are read in all blocks together, and those of each group that are encoded. */
 const measuredMax = 32_000
@@ -43,7 +43,7 @@ export function blockOptions(
   { grouping, scope, estimatesDense }: Pick<GroupOptions, 'grouping' | 'scope'> & Readonly<{ estimatesDense: boolean }>,
   share: number,
 ): GroupOptions {
-  // A new block is a small share of all, but the growth is measured in such blocks
+  // The weight has a lower bound, because new blocks are small, but the growth is measured in them
   const weight = Math.min(1 / 8, Math.max(1 / 64, share || 0))
   return {
     grouping,
@@ -84,7 +84,7 @@ export async function measureStoredGroups(
 export function partOf(block: GroupedBlock, key: GroupKey): GroupPart | undefined {
   const part = block.groups.parts.get(key)
   if (part === undefined) return undefined
-  // Also a block that was read may count only in part, after a split or a repair
+  // Even a block that was read may need scaling: after a split or a repair, only a part of it may count
   const scale = block.bytes / block.groups.sizeBytes
   return {
     series: block.isRead ? Math.round(part.series * scale) : part.series,
@@ -96,7 +96,10 @@ export function partOf(block: GroupedBlock, key: GroupKey): GroupPart | undefine
   }
 }
 
-/** The newest blocks show the growth, and the oldest ones go first. The others are drawn by their size. */
+/**
+ * Always chooses the newest blocks, which show the growth, and the oldest, which retention deletes first. The others
+ * are drawn by their size.
+ */
 function chooseBlocks(blocks: readonly BlockFacts[], count: number): Set<BlockFacts> {
   if (blocks.length <= count) return new Set(blocks)
   const byTime = blocks.toSorted((a, b) => a.endMs - b.endMs)
@@ -151,7 +154,7 @@ export function totalsOf(
   return totals
 }
 
-/** Treats the unread blocks with the same groups as one, so that their number does not multiply that of the groups. */
+/** Joins the unread blocks that have the same groups, so that the work does not grow with blocks × groups. */
 function joinUnread(oldestFirst: readonly GroupedBlock[]): GroupedBlock[] {
   const { read = [], unread = [] } = Object.groupBy(oldestFirst, ({ isRead }) => (isRead ? 'read' : 'unread'))
   const alike = Map.groupBy(unread, ({ groups }) => groups).values()

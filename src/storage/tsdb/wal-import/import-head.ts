@@ -80,8 +80,8 @@ export function* importHead(
   const gathered = new Gathered(numbers, sink)
   const sliceMs = options.sliceMs ?? Infinity
   for (let slice = 0; ; slice++) {
-    // Orphans are counted only once, because they are the same in all slices
     const end = sliceMs === Infinity ? Infinity : start + (slice + 1) * sliceMs
+    // Orphans are counted only in the first slice, because each slice reads the same files
     gathered.openSlice(slice === 0 ? start : start + slice * sliceMs, end, { isFirst: slice === 0 })
     // Chunks come first, because the log repeats their samples, which are recognized by their times
     for (const chunk of headChunks(source, chunkDirectory)) {
@@ -173,7 +173,10 @@ function distinct(damages: readonly PromhiveError[]): PromhiveError[] {
   return [...new Map(damages.map((damage) => [damage.message, damage])).values()]
 }
 
-/** Pass 1. A series that has disappeared and come back has several references. */
+/**
+ * Pass 1. Numbers the series, and collects deletions. The log names series by references, and a series that has
+ * disappeared and come back has several.
+ */
 class SeriesNumbers implements RecordSink {
   count = 0
   /** Time of the oldest sample. */
@@ -228,7 +231,7 @@ class SeriesNumbers implements RecordSink {
   }
 }
 
-/** Pass 2. Collects samples of one slice by series, until there are enough for a step. */
+/** Passes 2 and 3. Collects samples of one slice by series, until there are enough for a step. */
 class Gathered implements RecordSink {
   samples = 0
   exemplars = 0

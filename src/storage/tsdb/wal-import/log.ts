@@ -58,9 +58,9 @@ export function missingSegments(segments: readonly string[]): LogDamage[] {
 }
 
 /**
- * Detects a segment of a checkpoint that was cut off. Segments of checkpoints are closed before the checkpoint gets its
- * name, which fills up their last page. Like Prometheus, the caller then reads what is left of the segment, and the log
- * behind it. Returns null if the segment is whole.
+ * Detects a truncated segment of a checkpoint; returns null if it is whole. Prometheus pads the last page of these
+ * segments before it gives the checkpoint its name, so a partial page means damage. Like Prometheus, the caller still
+ * reads what is left of the segment, and the log after it.
  */
 export function checkpointCut(disk: Disk, path: string): LogDamage | null {
   const { sizeBytes } = disk.stat(path)
@@ -73,7 +73,7 @@ export type LogEntry = Readonly<{ path: string; offset: number; bytes: Uint8Arra
 
 /**
  * All records of the segments.
- * @returns the error that ended the reading, or else a cut that did not end it, or null.
+ * @returns the error that ended the reading, or else the first truncation that lost only zeros, or null.
  *   A segment that ends after a whole record is not damaged.
  */
 export function* readLog(

@@ -1,5 +1,5 @@
-// Finds the blocks of a Prometheus that are complete for their time.
-// Samples of the head up to the end of the newest such block are in blocks.
+// Finds the blocks of a Prometheus that have all samples of their time range, unlike blocks of late samples or of only
+// some series. The head's samples up to the end of the newest such block are in blocks, and need no import.
 import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { equals } from '../../../core/model/matcher.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
