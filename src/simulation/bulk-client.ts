@@ -1,6 +1,6 @@
 // A client that writes thousands of series and native histograms to a simulated hive, and checks selections and sums of
-// them. Storage structures change their form with their size, and the few series of the other clients never reach those
-// forms.
+// them. Storage structures change their representation as they grow, and the few series of the other clients never
+// reach the larger representations.
 //
 //   bulk{all, group, id}                 written in every round
 //   churn{all, generation, id}           replaced by new series every second round
@@ -19,7 +19,10 @@ import type { Broken } from './workload.ts'
 export type Sizes = Readonly<{ series: number; histograms: number; buckets: number }>
 
 type Sample = Readonly<{ labels: Labels; value: number | Histogram }>
-/** One sample of every series. Queries must see a round that is readable; an acknowledged one may still be spooled. */
+/**
+ * A round is one sample of every series. Queries must see a round that `isReadable`. A round that is only acknowledged
+ * may still be spooled on the node that accepted it.
+ */
 type Round = { readonly number: number; readonly timeMs: number; isAcked: boolean; isReadable: boolean }
 
 const roundEveryMs = 10_000
@@ -30,6 +33,7 @@ const groups = 7
 const rejoinMs = 15_000
 
 export class BulkClient {
+  /** The violations that were found. */
   readonly broken: Broken[] = []
   /** Number of complete query results that were compared with the written samples. */
   checked = 0

@@ -11,11 +11,11 @@ import { settingsOf, type Settings } from '../server/prometheus/settings.ts'
 import { processEnvironment } from '../config/node/environment.ts'
 
 export const intervalMs = 5_000
-/** Of a scrape. One that begins late, up to an interval after its slot, may also be answered late. */
+/** The scrape timeout. A scrape may begin up to an interval after its slot, and then take this long. */
 export const timeoutMs = 2_000
 export const evaluationMs = 10_000
 export const hosts = ['h0', 'h1', 'h2', 'h3'] as const
-/** Service discovery of hosts that the configuration does not name. */
+/** The host name of the HTTP service discovery, which lists the hosts in `registered`. */
 export const registry = 'registry'
 export const registered = hosts.slice(2)
 export const alertmanagers = ['10.0.1.1', '10.0.1.2'] as const
@@ -23,8 +23,8 @@ export const versionSeries = 'configuration:version'
 export const ruleSeries = ['hosts:up:sum', 'hosts:marks:max'] as const
 
 /**
- * Each version changes a recorded value, an annotation, and the timeout of one job, which gives its targets other
- * slots.
+ * The files of one version of the configuration. Each version changes a recorded value, an annotation, and the timeout
+ * of one job, which gives its targets other slots.
  */
 const filesOf = (version: number, receivers: readonly string[]): Record<string, string> => ({
   '/prometheus.yml': `
@@ -67,8 +67,8 @@ const memoryFiles = (files: Readonly<Record<string, string>>): ConfigSource => (
 })
 
 /**
- * What a hive does: clients only write and read; nodes also scrape and evaluate rules; Alertmanagers also run and
- * notify.
+ * How much a simulated hive does. `writes`: clients only write and read. `rules`: nodes also scrape and evaluate rules.
+ * `alerts`: Alertmanagers also run and notify.
  */
 export type Work = 'writes' | 'rules' | 'alerts'
 export type NodeConfiguration = Readonly<{ settings: Settings; loaded: Loaded }>

@@ -7,11 +7,11 @@ import { evaluationMs, ruleSeries } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
 import type { Workload } from './workload.ts'
 
-/** Resolves to what is wrong, or to null. */
+/** Resolves to a description of the problem, or to null if the expectation holds. */
 type Check = (world: HiveWorld, workload: Workload) => Promise<string | null>
 export type Expectation = Readonly<{ atMs: number; statement: string; check: Check }>
 
-/** Clients write more often than this, also if they must try another node. */
+/** Each client gets an ack within this time, even if it must try another node. */
 const writtenWithinMs = 5_000
 
 const differs = (found: string, wanted: string): string | null => (found === wanted ? null : `found ${found || 'none'}`)

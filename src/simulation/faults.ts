@@ -41,8 +41,8 @@ function setCutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
 }
 
 /**
- * Moves nodes to other servers as the manual says: one after the other, each when the previous one is ready.
- * Repeats a restart that did not end in order.
+ * Moves the nodes to other NATS servers as the manual describes: one after the other, each when the previous one is
+ * ready. Repeats a restart that did not shut down cleanly.
  */
 async function moveNodes(world: HiveWorld, pauseMs: number): Promise<void> {
   const { nats, clock } = world
@@ -108,8 +108,8 @@ const kinds = {
     world.nats.setServerCutOff(who, true)
     setCutFromNodes(world, who, true)
     return () => {
-      // The server that returns makes streams choose their leaders again. One has its leader at once, and each further
-      // one takes longer
+      // When the server returns, the streams elect their leaders again. One stream has its leader at once, and each
+      // further one takes longer
       const { shards } = world
       for (let n = 1; n < shards; n++)
         world.nats.loseLeader((shard + 1 + n) % shards, (degree * electionMsMax * n) / (shards - 1))
@@ -282,13 +282,13 @@ export const laterKinds: readonly FaultKind[] = [
   'nodes move to other NATS servers',
   'node is cut off together with its NATS server',
 ]
-/** Kinds that must not disturb users at all. They are drawn separately. */
+/** Maintenance operations, which must not disturb users at all. They are drawn separately. */
 export const maintenanceKinds: readonly FaultKind[] = [
   'a configuration is rolled out',
   'nodes are replaced',
   'shards split',
 ]
-/** Kinds after which the others replace the replicas of a node, if they last for a minute. */
+/** Kinds that make the other nodes replace a node's replicas, if they last for a minute. */
 export const absenceKinds: readonly FaultKind[] = [
   'node crashes',
   'node stands still',
@@ -318,8 +318,8 @@ export const aboutAlertmanagers: readonly FaultKind[] = [
 ]
 
 /**
- * Draws faults that begin and end between two moments. A fault lasts up to 15 s or, by chance, up to `longMs`. That
- * chance is higher if `among` is given.
+ * Draws random faults that begin and end between `fromMs` and `untilMs`. A fault lasts up to 15 s or, by chance, up to
+ * `longMs`. That chance is higher if `among` is given.
  */
 export function drawFaults(
   rng: Rng,

@@ -1,5 +1,6 @@
-// Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts,
-// clients and the pager, and by the files on the disks.
+// Checks the guarantees of a simulated hive once all faults have ended. It looks only from outside: at the responses of
+// the nodes, at the records of hosts, clients and the pager (workload.ts), and at the files on the disks.
+// Times in plans count from the start of the simulation, and samples have wall time. `wallMs` converts between the two.
 import { operations, type SeriesColumns } from '../storage/shards/shared/operations.ts'
 import { messageOf } from '../core/base/errors.ts'
 import { printHistogram } from '../core/model/histogram-text.ts'
@@ -13,7 +14,7 @@ import type { HivePlan } from './plan.ts'
 import type { Receiver } from './receiver.ts'
 import type { Broken, Outage, Workload } from './workload.ts'
 
-/** Newer samples may not have reached all replicas yet. */
+/** Samples younger than this are not checked, because they may not have reached all replicas yet. */
 const settledMs = 10_000
 /** Time until all targets have been scraped and all rules have results. */
 const startMs = 15_000
@@ -25,15 +26,17 @@ const takeoverMs = 12_000
  * and the second Alertmanager waits for the first.
  */
 const notifiedMs = 45_000
-/** An Alertmanager keeps an alert this long without news: four times the resend delay. */
+/** An Alertmanager keeps an alert this long if it is not sent again: four times the resend delay. */
 const validMs = 40_000
 
+/** Faults during which a node does no work. */
 const downKinds: readonly FaultKind[] = [
   'node crashes',
   'node stands still',
   'more nodes crash than there are copies',
   'a node is cloned',
 ]
+/** Faults during which a running node cannot reach another node or NATS. */
 const apartKinds: readonly FaultKind[] = [
   'node does not reach another',
   'node is cut off from NATS',
@@ -43,28 +46,31 @@ const apartKinds: readonly FaultKind[] = [
   'a second hive is founded',
 ]
 
+/** Faults that take NATS away from all nodes. */
 const serverlessKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage', 'a second hive is founded']
+/** Faults that take NATS away from particular nodes. */
 const partitionKinds: readonly FaultKind[] = [
   'node is cut off from NATS',
   'node is cut off from everyone',
   'two nodes are cut off from NATS and the others',
-  // a server without the others stores nothing
+  // a NATS server that is cut off from the others cannot store anything
   'node is cut off together with its NATS server',
 ]
+/** Faults that cut a node off from all other nodes. */
 const aloneKinds: readonly FaultKind[] = [
   'node is cut off from everyone',
   'node is cut off together with its NATS server',
 ]
 
-/** Faults that concern two nodes in the same way. */
+/** Faults that affect both `who` and `other` in the same way. */
 const pairKinds: readonly FaultKind[] = [
   'more nodes crash than there are copies',
   'two nodes are cut off from NATS and the others',
 ]
 
 /**
- * How long a recording rule may wait for samples: if its node ends meanwhile, and no other one is there, nothing tells
- * of the slot.
+ * How long a recording rule may wait for samples. If its node goes down meanwhile and no other node is running, the
+ * slot is lost without a trace.
  */
 const waitingMs = 20_000
 
@@ -182,6 +188,9 @@ function judgeClients(series: readonly SeriesColumns[], workload: Workload, endM
   }
 }
 
+/**
+ * `wallMs` is the wall time at which the simulation started, and `endMs` the wall time up to which samples are checked.
+ */
 type Span = Readonly<{ wallMs: number; endMs: number }>
 
 function judgeScrapes(
@@ -192,7 +201,7 @@ function judgeScrapes(
   report: Report,
 ): void {
   const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? 3_000 : 0
-  // A move waits for nodes that are down, so that it may end after the other faults
+  // A move to other NATS servers waits for nodes that are down, so it may end after the other faults
   const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
   for (const host of hosts) {
     const ofHost = (name: string): SeriesColumns | undefined =>
@@ -223,8 +232,9 @@ function judgeScrapes(
       } else if (Math.abs(value - atMs) > intervalMs + timeoutMs + clockStepMs)
         report(`${host} gave ${value}, and it was stored for ${atMs}`, atMs - wallMs)
     })
-    // In the end, one node scrapes a host. It may still move once, because a node that was full or could not reach its
-    // targets takes them back late. The old owner then continues for some seconds, and ends with one more scrape
+    // After recovery, exactly one node must scrape each host. One more handover is allowed, because a node that was
+    // full or could not reach its targets takes them back late. The old owner then continues for some seconds, and ends
+    // with one more scrape
     const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
     const twice = late.filter(
       ({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2,
@@ -240,7 +250,7 @@ function judgeScrapes(
 /**
  * The latest time at which a target that was last scraped at `fromMs` must be scraped again.
  * Each fault in between may leave the target without a node until another node takes it over.
- * While nodes do not hear each other, they cannot know which node is down; and while all are down, nobody scrapes.
+ * While nodes cannot reach each other, they cannot know which node is down; and while all are down, nobody scrapes.
  */
 function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
   const faults = plan.faults.filter(({ kind }) => !pagingKinds.includes(kind))
@@ -261,8 +271,9 @@ function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
   return untilMs
 }
 
+/** Counts the beginnings and ends of faults that may cause a takeover between two times. */
 function disturbances({ faults }: Pick<HivePlan, 'faults'>, fromMs: number, toMs: number): number {
-  // A node that restarts may drop its work once more
+  // The end of a fault counts too, because a node that restarts may drop its work once more
   return faults.reduce(
     (sum, { atMs, forMs }) =>
       sum +
@@ -287,8 +298,9 @@ function isSomebodyThere({ faults, nodes = nodeNames }: HivePlan, atMs: number):
 }
 
 /**
- * Separate Alertmanagers end an alert that nobody sends again.
- * No hive prevents this while each of its nodes is down, or is alone and cannot know that the others are.
+ * Whether a false resolution of an alert could not have been prevented. A separate Alertmanager resolves an alert that
+ * is not sent again, and no node sends it while every node is either down, or isolated and unable to know that the
+ * others are down.
  */
 export function isExcused(
   { faults, nodes = nodeNames, isEmbedded = false }: HivePlan,
@@ -316,21 +328,21 @@ export function isExcused(
 }
 
 /**
- * Whether several nodes are down or cannot hear or reach each other. Then nobody may notice a missing node, or its
- * substitute may lack a shard and evaluate too late.
+ * Whether several faults that stop or partition nodes overlap, at least one of them a partition. A missing node may
+ * then go unnoticed, or the node that takes over may lack a shard and evaluate too late.
  */
 function isTornApart({ faults }: HivePlan, atMs: number): boolean {
   const now = faults.filter(({ atMs: fromMs, forMs }) => fromMs < atMs + takeoverMs && fromMs + forMs > atMs)
   const apart = now.filter(({ kind }) => apartKinds.includes(kind)).length
-  // Nodes that move to other servers one by one do not hear those that have not moved yet
+  // Nodes that move to other NATS servers one by one cannot reach those that have not moved yet
   const down = now.filter(({ kind }) => downKinds.includes(kind) || kind === 'nodes move to other NATS servers').length
   return apart > 0 && apart + down > 1
 }
 
 /**
- * Checks that each rule was evaluated for every slot, except for slots at which no node was there or some rule failed,
- * and slots near a logged failure of the same rule: if a group moves while it waits for samples, the next node may not
- * learn of the waiting slots.
+ * Checks that each rule was evaluated for every slot. Excepted are slots at which no node was running or some rule
+ * failed, and slots near a logged failure of the same rule: if a group moves while it waits for samples, the next node
+ * may not learn of the waiting slots.
  */
 function judgeRules(
   series: readonly SeriesColumns[],
@@ -382,8 +394,8 @@ function judgeVersions(series: readonly SeriesColumns[], { faults }: HivePlan, w
 }
 
 /**
- * Checks that, whatever has delayed it, the end of an alert is reported at the latest when the Alertmanagers time out
- * the alert.
+ * Checks that the pager is notified of each resolution, however delayed, at the latest when the Alertmanagers time the
+ * alert out.
  */
 async function judgeLateEnds(
   world: HiveWorld,
@@ -404,7 +416,10 @@ async function judgeLateEnds(
     )
 }
 
-/** Checks that people are notified of lasting alerts and of their end; soon, and once, if no fault prevents this. */
+/**
+ * Checks that the pager is notified of lasting alerts and of their resolution. Unless a fault prevents it, each
+ * notification must also be prompt and come only once.
+ */
 function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
   const { outages, faults, endMs } = plan
   for (const { host, fromMs, toMs } of outages) {
@@ -425,7 +440,7 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
     // The pager is notified of the end only if it has confirmed the beginning
     if (toMs <= endMs && !isLate && last === 'firing')
       report(`${host} is back since ${toMs / 1000}, and the last notification was: ${last}`)
-    // While NATS is down, alerts work, so this is not in the way
+    // Alerts work while NATS is down, so that fault is no excuse for a late notification
     const inTheWay = faults.filter(
       ({ kind, atMs, forMs }) =>
         kind !== 'NATS is away' && atMs < fromMs + notifiedMs && atMs + forMs + takeoverMs > fromMs,
@@ -471,7 +486,7 @@ function judgeReceiver(
   if (isLacking) for (const request of mixed) report(`the receiver refused: ${request}`)
 }
 
-/** Checks that all replicas of a shard are the same, including those that do not answer queries. */
+/** Checks that all replicas of a shard are equal, including those that queries do not read. */
 async function judgeReplicas(
   world: HiveWorld,
   nodes: readonly HiveNode[],

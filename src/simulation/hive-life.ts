@@ -1,6 +1,6 @@
-// Runs one simulation of a hive by a plan (plan.ts). Faults happen, then all of them end, and the promises are checked
-// from outside. A promise is a guarantee to users, such as that no acknowledged sample is lost. A mistake is a bug that
-// is planted on purpose, to show that the checks find it.
+// Runs one simulation of a hive by a plan (plan.ts). Faults happen, then all of them end, and the guarantees to users
+// are checked from outside, for example that no acknowledged sample is lost. A mistake is a bug that is planted on
+// purpose, to show that the checks find it.
 //
 //   0 s ─ nodes and Alertmanagers start ─ 15 s ─ faults ─ 65 s ─ healed, hosts are scraped, clients write and read ─ 105 s: judged
 import { appendAll } from '../core/base/append-all.ts'
@@ -23,7 +23,7 @@ import { watchUnevenTargets } from './uneven-targets.ts'
 import { clients, moreClients, Workload, type Broken } from './workload.ts'
 
 export type HiveLife = Readonly<{
-  /** Broken promises. */
+  /** The violations of guarantees. */
   broken: readonly Broken[]
   /** Log of all events, one line each. */
   events: readonly string[]
@@ -36,7 +36,7 @@ export type HiveLife = Readonly<{
 
 const convertEveryMs = 7_000
 
-/** Minimizes a failing plan: removes each fault without which a promise is still broken. */
+/** Minimizes a failing plan: removes each fault without which the run still has a violation. */
 export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePlan> {
   let small = plan
   for (let i = 0; i < small.faults.length;) {
@@ -47,7 +47,7 @@ export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePla
   return small
 }
 
-/** The same plan gives the same run. Never rejects: a simulation that cannot continue counts as a broken promise. */
+/** Runs a plan. The same plan gives the same run. Never rejects: a run that cannot continue counts as a violation. */
 export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<HiveLife> {
   const plan = withFaultsOfPrograms(given)
   const rng = seededRng(plan.seed + 0x5eed)

@@ -61,7 +61,7 @@ export type HiveNode = Readonly<{
 }>
 /** A running server that is not part of a hive. */
 export type LoneServer = Omit<HiveNode, 'membership' | 'member'> & Readonly<{ membership: null }>
-/** A machine on which a program should run. When the program ends, it is started again. */
+/** A machine on which a program should run, across its restarts. When the program ends, it is started again. */
 type Place<T> = {
   readonly name: string
   /** Survives crashes, unlike `machine`, which each start replaces. */
@@ -102,7 +102,7 @@ export class HiveWorld {
   /** The network between Alertmanagers. */
   readonly wire: SimulatedWire
   readonly log: string[] = []
-  /** Nodes whose service discovery does not answer. */
+  /** Nodes whose service discovery does not respond. */
   readonly unregistered = new Set<string>()
   /** By node: the addresses that its service discovery finds beside those that all nodes find. */
   readonly extraTargets = new Map<string, readonly string[]>()
@@ -230,8 +230,8 @@ export class HiveWorld {
   }
 
   /**
-   * Shuts a node down in order, as a service manager does, and starts it again.
-   * @param ended called in between, if the shutdown was in order.
+   * Shuts a node down gracefully, as a service manager does, and starts it again.
+   * @param ended called between the two, if the shutdown was clean.
    * @param isWiped whether it starts with an empty disk.
    */
   async restartNode(name: string, ended: () => void, { isWiped = false } = {}): Promise<void> {
@@ -240,7 +240,7 @@ export class HiveWorld {
     this.startNode(name)
   }
 
-  /** Shuts a node down in order. Returns false if it was not running, or has crashed meanwhile. */
+  /** Shuts a node down gracefully. Returns false if it was not running, or has crashed meanwhile. */
   async stopNode(name: string, ended: () => void = () => {}): Promise<boolean> {
     const place = this.#nodes.get(name)
     const running = place?.running ?? null

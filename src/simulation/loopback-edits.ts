@@ -1,6 +1,8 @@
-// Adds, changes, renames and removes a job on loopback, on each node at its own times, and so in any order. Beside it
-// runs a job that nobody edits. Checks that only one node scrapes them, and that no edit makes a target seem down.
-// A third job is edited likewise, and names a drawn node in the label `__promhive_node__`, which alone may scrape it.
+// Simulates edits of scrape jobs whose targets are on loopback. One job is added, changed, renamed and removed, on each
+// node at different times, and so in any order. A second job is never edited. Checks that only one node scrapes each of
+// them, and that no edit makes a target seem down.
+// A third job is edited like the first, and names a random node in the label `__promhive_node__`. Only that node may
+// scrape it.
 import { nodeLabelName } from '../../cluster/placement/work-item.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import { Cancel } from '../core/base/cancel.ts'
@@ -24,7 +26,10 @@ const versions: readonly (readonly DiscoveredGroup[])[] = [
   [{ targets: [edited], labels: { job: 'db', __metrics_path__: '/new' } }],
   [{ targets: [prober], labels: { job: 'db', instance: edited, __param_target: `http://${edited}` } }],
 ]
-/** The labels of the third job, beside `__promhive_node__`. Some compete with that for the choice of the machine. */
+/**
+ * The versions of the third job's other labels. Some have an `instance` that names a node, which `__promhive_node__`
+ * must override.
+ */
 const labelledVersions: readonly Readonly<Record<string, string>>[] = [
   { job: 'cache' },
   { job: 'cache', team: 'new' },
@@ -62,7 +67,9 @@ export function editLoopbackJobs(
   world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, [...cutOffMs, ...lossyMs], report))
 }
 
-/** Returns a growing list of the times at which requests failed at random, and so might for only one of the jobs. */
+/**
+ * Returns a growing list of the times at which requests failed at random. Such failures may hit only one of the jobs.
+ */
 function lossyTimes(world: HiveWorld, faults: HivePlan['faults']): readonly number[] {
   const times: number[] = []
   for (const { atMs, forMs } of faults.filter(({ kind }) => kind === 'requests fail and are slow'))
@@ -83,7 +90,8 @@ function watchLabelled(world: HiveWorld, namedNode: string, report: (promise: st
 }
 
 /**
- * Compares node numbers within each hive: a clone continues its node, and a second hive has its own first node.
+ * Checks that each loopback job is always scraped by the same node. Compares node numbers within each hive, because a
+ * clone continues its node, and a second hive has its own first node.
  * @returns a growing list of the times at which a node scraped although another one had taken over its work.
  */
 function watchScrapers(world: HiveWorld, report: (promise: string) => void): readonly number[] {
@@ -107,9 +115,9 @@ function watchScrapers(world: HiveWorld, report: (promise: string) => void): rea
 }
 
 /**
- * Both jobs mean the same machine, so the edited one may be recorded as down only while the other one is. While that
- * machine is cut off, the other nodes record both as down. Its own samples later replace these only where the labels
- * are equal, so such times are among those left out.
+ * Both jobs scrape the same machine, so the edited job may be recorded as down only while the unedited one is.
+ * @param excludedMs times that are not checked. They include those at which the machine was cut off: the other nodes
+ * then record both jobs as down, and the machine's own samples later replace these only where the labels are equal.
  */
 async function checkOutages(
   world: HiveWorld,
@@ -117,7 +125,7 @@ async function checkOutages(
   excludedMs: readonly number[],
   report: (promise: string) => void,
 ): Promise<void> {
-  // Without the lookback, in which a series continues after its writer has crashed
+  // `last_over_time` avoids the lookback, in which a series continues after its writer has crashed
   const editedIsDown = `last_over_time(up{instance="${edited}"}[${intervalMs}ms]) == 0`
   const machineIsDown = `min_over_time(up{instance="${unedited}"}[${5 * intervalMs}ms] offset -${2 * intervalMs}ms) == 0`
   const isExcluded = excludedMs.map((atMs) => `abs(vector(time() * 1000) - ${atMs}) <= ${3 * intervalMs}`)

@@ -2,8 +2,8 @@
 import type { HiveWorld } from './hive-world.ts'
 
 /**
- * `who` loads the next version of the configuration now, and `other` halfway. The returned function makes the rest load
- * it.
+ * Rolls out the next version of the configuration: `who` loads it now, and `other` after half of `forMs`. The returned
+ * function makes the remaining nodes load it.
  */
 export function rollOut(
   world: HiveWorld,
@@ -16,8 +16,8 @@ export function rollOut(
 }
 
 /**
- * Drains each node in turn, and starts it again with an empty disk. The returned function lets the current replacement
- * be the last.
+ * Drains each node in turn, and starts it again with an empty disk. The returned function stops this after the current
+ * replacement.
  */
 export function replaceNodes(world: HiveWorld): () => void {
   let isOver = false

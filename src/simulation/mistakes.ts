@@ -1,5 +1,5 @@
-// Planted mistakes, to test that the simulation finds them. Each is between the server's code and one of its ports.
-// The server does not know of them.
+// Bugs ("mistakes") that are planted on purpose, to test that the simulation finds them. Each wraps one of the server's
+// ports, so the server's code is unchanged.
 import type { WorkShare } from '../../actors/membership/membership.ts'
 
 import type { Clock } from '../core/ports/clock.ts'
@@ -20,6 +20,7 @@ export type Mistake = Readonly<{
   sockets: (sockets: Sockets) => Sockets
 }>
 
+/** No mistake: leaves all ports unchanged. */
 export const honest: Mistake = {
   connection: (connection) => connection,
   http: (http) => http,
@@ -29,7 +30,7 @@ export const honest: Mistake = {
   sockets: (sockets) => sockets,
 }
 
-/** One of this number of records is affected. */
+/** A mistake in the log affects one in this many records. */
 const oneOf = 60
 
 function overLog(change: (log: Connection['log'], node: string) => Partial<Connection['log']>): Mistake {

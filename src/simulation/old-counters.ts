@@ -1,4 +1,5 @@
-// Lets the counters of a simulated hive pass a power of two within seconds, as those of a real one do after months.
+// Starts the counters of a simulated hive just below a power of two, so that they pass it within seconds. Those of a
+// real hive do so only after months.
 import { nextLog, offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 
 const recordsBefore = 10
@@ -9,14 +10,14 @@ export function countersOf(seed: number): Readonly<{ countersNear?: number }> {
   return bits === undefined ? {} : { countersNear: 2 ** bits }
 }
 
-/** For the sequences of each process. */
+/** The option that starts the appender's sequence numbers just below `near`. */
 export function oldSequences(near: number | undefined): Readonly<{ sequenceFrom?: number }> {
   return near === undefined ? {} : { sequenceFrom: near - recordsBefore }
 }
 
 /**
- * For the offsets in logs that follow a loss or a split. Chance picks the range, so that two nodes still begin
- * different logs.
+ * The option that starts the offsets of a new log, after a loss or a split, just below `near` within the log's range.
+ * The range is still random, so that two nodes begin different logs.
  */
 export function oldOffsets(near: number | undefined): Readonly<{ nextLog?: typeof nextLog }> {
   if (near === undefined) return {}

@@ -1,5 +1,5 @@
-// Checks every second that no two nodes list the same rule group on their page Rules, as long as all running nodes hear
-// each other.
+// Checks every second that no two nodes list the same rule group on their Rules page, as long as all running nodes can
+// reach each other.
 import { channels } from '../../protocols/bus/control.ts'
 import type { FaultKind } from './faults.ts'
 import type { HiveWorld } from './hive-world.ts'
@@ -21,10 +21,10 @@ const harmlessKinds: readonly FaultKind[] = [
 ]
 /** Time after any other fault until all nodes agree again. */
 const agreedMs = 15_000
-/** Time after a node's partition in which it hears the others again, and ends its running evaluations. */
+/** The time that a node gets after its partition to reconnect, and to finish its running evaluations. */
 const reconnectedMs = 3_000
 
-/** Returns the broken promises, which grow as time passes. */
+/** Returns the list of violations, which fills as the clock advances. */
 export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): readonly Broken[] {
   const broken: Broken[] = []
   /** By node: when it was last seen partitioned. */
@@ -44,7 +44,7 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
       if (owners.length > 1)
         broken.push({ promise: `group ${group} runs on ${owners.map(({ node }) => node).join(' and ')}`, atMs })
   }
-  // A move to other servers lasts until the last node has restarted
+  // A move to other NATS servers lasts until the last node has restarted
   const isDisturbed = (atMs: number): boolean =>
     faults.some(
       ({ kind, atMs: fromMs, forMs }) =>
@@ -52,7 +52,7 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
         fromMs <= atMs &&
         (kind === 'nodes move to other NATS servers' || atMs < fromMs + forMs + agreedMs),
     )
-  // Off the full second, at which heartbeats are sent
+  // Checks run on the half second, because heartbeats are sent on the full second
   for (let atMs = firstFaultMs + 500; atMs < endMs; atMs += 1_000) world.clock.after(atMs, () => void check(atMs))
   return broken
 }

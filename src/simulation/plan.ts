@@ -29,7 +29,7 @@ export type HivePlan = Readonly<{
   endMs: number
   /** Whether nodes have `remote_write` to a receiver. */
   isSending?: boolean
-  /** Given in runs with long absences: the logs then soon lack their oldest records, and queries read all samples. */
+  /** Set in runs with long absences of nodes, so that the logs are trimmed early. Queries then cover the whole run. */
   snapshotEveryMs?: number
   /** Given in runs in which a client writes many series and native histograms. */
   sizes?: Sizes
@@ -43,7 +43,7 @@ export type HivePlan = Readonly<{
   work?: Work
   /** Whether each node has an Alertmanager of its own, in place of two separate ones. */
   isEmbedded?: boolean
-  /** Given in runs whose nodes discover different targets, which are drawn from it (uneven-targets.ts). */
+  /** Set in runs whose nodes discover different targets, which are drawn from this seed (uneven-targets.ts). */
   targetsSeed?: number
   /** Overrides options of the nodes' storages. */
   storage?: Partial<Pick<StorageOptions, 'workers' | 'denseAfterMs'>>
@@ -97,7 +97,10 @@ export function planOf(seed: number, hours = 0): HivePlan {
   return hours === 0 && seed % unevenEvery === 0 ? withUnevenTargets(plan) : plan
 }
 
-/** Converts each block soon after its cut. The windows are short, so that even a short run has blocks. */
+/**
+ * Converts each block to the dense format soon after its cut. Block windows are short, so that even a short run has
+ * blocks.
+ */
 export function withDenseBlocks(plan: HivePlan): HivePlan {
   return { ...plan, storage: { ...plan.storage, denseAfterMs: 1_000 }, chunkRangeMs: 40_000 }
 }
@@ -229,7 +232,8 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
 }
 
 /**
- * Whole machines fail in a hive of two or three. Meanwhile one outage ends, another begins and ends, and a third lasts.
+ * A plan in which whole machines fail in a hive of two or three. Meanwhile the outage of one scraped host ends, a
+ * second begins and ends, and a third lasts.
  */
 export function machinesPlan(seed: number): HivePlan {
   const rng = seededRng(seed + machinesSeed)
@@ -274,9 +278,9 @@ export function machinesPlan(seed: number): HivePlan {
 }
 
 /**
- * An impatient operator reboots each machine in turn, for long enough that it counts as lost, and begins with the next
- * one within seconds of its return. In half of the plans, the logs are trimmed so soon that it cannot catch up from
- * them, as after days.
+ * A plan in which an impatient operator reboots each machine in turn. Each stays down long enough to count as lost, and
+ * the next reboot begins within seconds of its return. In half of the plans, the logs are trimmed so early that the
+ * machine cannot catch up from them, as if it had been down for days.
  */
 export function rebootsPlan(seed: number): HivePlan {
   const rng = seededRng(seed + machinesSeed)

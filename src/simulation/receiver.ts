@@ -1,6 +1,6 @@
-// The receiver of a simulated hive's remote write. It refuses a whole request if the request has samples that it knows,
-// or late ones, together with others. Prometheus does the same, and would lose those others. Like Prometheus, it also
-// refuses a request with a sample that is an hour behind the newest one of any series.
+// The receiver of a simulated hive's remote write. It rejects a whole request that mixes new samples with duplicate or
+// late ones, as Prometheus does, so the new samples would be lost. Like Prometheus, it also rejects a request with a
+// sample that is an hour behind the newest sample of any series.
 import { WriteReceiver } from '../ingest/receiver/remote-write.ts'
 import { silentLogger } from '../core/base/logger.ts'
 import { MetricsRegistry } from '../core/base/metrics.ts'

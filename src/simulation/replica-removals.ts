@@ -17,7 +17,7 @@ export function watchReplicaRemovals(world: HiveWorld): readonly Broken[] {
     const elsewhere = world.names.filter((other) => other !== name && hasReplica(other)).length
     const isReplaced = world.disk(name)!.exists(`/data/promhive/incoming/${shard}/shard`)
     const isDrained = nodeOf(table, number)?.state !== 'member'
-    // A download that cannot catch up is given up, which costs nothing while all in-sync replicas exist
+    // Abandoning a download that cannot catch up loses nothing, as long as all in-sync replicas exist
     const { ready, learning } = table.rows[shard]!
     const sourcesExist = ready.length > 0 && ready.every((source) => hasReplica(nodeOf(table, source)!.name))
     const isGivenUp = learning.includes(number) && sourcesExist

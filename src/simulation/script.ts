@@ -1,5 +1,5 @@
-// Scripts for the simulator: a situation in words, which keeps its meaning when the code draws its random numbers
-// differently.
+// Parses and prints scripts for the simulator. A script describes a run in words, so unlike a seed it keeps its meaning
+// when the code draws its random numbers differently.
 //
 //   start a b c
 //   crash b; advance 70s

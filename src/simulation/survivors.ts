@@ -10,7 +10,7 @@ import type { HiveWorld } from './hive-world.ts'
 import type { HivePlan } from './plan.ts'
 import type { Broken, Call, Workload } from './workload.ts'
 
-/** A time in which the same machines are lost, and the others have a replica of every shard. */
+/** A period in which the same machines are lost, and the remaining ones have a replica of every shard. */
 type Survival = Readonly<{
   fromMs: number
   toMs: number
@@ -22,7 +22,7 @@ type Survival = Readonly<{
 /** How long the survivors may take to assume the work of a lost machine. */
 const takeoverMs = 12_000
 const groupIntervalMs = 5_000
-/** How much later than a pair a hive may notify. */
+/** How much later than an HA pair a hive may notify. */
 const laterMs = 30_000
 /**
  * The deadlines for notifications. A pair needs a scrape, an evaluation, and a flush of the alert's group. A firing

@@ -1,5 +1,5 @@
-// Targets that differ between nodes: some that only a few nodes discover, and jobs on loopback (loopback-edits.ts).
-// Checks that every target which a running member knows has a recent `up`.
+// Gives the nodes of a simulated hive different scrape targets: some that only a few nodes discover, and jobs on
+// loopback (loopback-edits.ts). Checks that every target that a running member knows has a recent `up` sample.
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import { Cancel } from '../core/base/cancel.ts'
@@ -13,10 +13,16 @@ import type { HivePlan } from './plan.ts'
 import type { Broken } from './workload.ts'
 
 const remoteTargets = Array.from({ length: 12 }, (_, i) => `extra${i}:9100`)
-/** After a machine's death: the time to notice it, the minute that a restart may take, and some scrapes. */
+/**
+ * The time after a machine's death by which its targets must be recorded as down. It allows for noticing the death, the
+ * minute that a restart may take, and some scrapes.
+ */
 const recordedAfterMs = 95_000
 
-/** Returns the broken promises, which grow as time passes. */
+/**
+ * Sets up the targets if the plan has a `targetsSeed`. Returns the list of violations, which fills as the clock
+ * advances.
+ */
 export function watchUnevenTargets(world: HiveWorld, { targetsSeed, faults, endMs }: HivePlan): readonly Broken[] {
   const broken: Broken[] = []
   if (targetsSeed === undefined) return broken
@@ -42,6 +48,7 @@ export function watchUnevenTargets(world: HiveWorld, { targetsSeed, faults, endM
   return broken
 }
 
+/** The targets that a running member knows, but that have no recent `up` sample. */
 async function unwatchedTargets(world: HiveWorld, loopback: readonly string[]): Promise<string[]> {
   const members = world.nodes.filter(({ membership: { table, number } }) => !hasLeft(nodeOf(table, number)))
   const known = new Set(members.flatMap(({ name }) => [...loopback, ...(world.extraTargets.get(name) ?? [])]))

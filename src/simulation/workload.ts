@@ -1,6 +1,6 @@
 // The surroundings of a simulated hive: hosts that are scraped, clients that write and read, and a pager. They record
-// what they see, and note each guarantee ("promise") that the hive breaks. Samples have wall time; all other recorded
-// times count from the start of the simulation.
+// what they see, and each violation of a guarantee. Samples have wall time; all other recorded times count from the
+// start of the simulation.
 import { utf8Bytes, utf8Text } from '../core/base/bytes.ts'
 import { probeHeader } from '../ingest/scrape/probe.ts'
 import { Cancel } from '../core/base/cancel.ts'
@@ -10,11 +10,11 @@ import { evaluationMs, hosts, intervalMs, registered, registry } from './configu
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 
 /**
- * A broken guarantee. `atMs` is the time to which it refers; null for the end of the simulation. `isFalseEnd` marks an
- * alert that was resolved while its host was down.
+ * A violation of a guarantee. `promise` describes it. `atMs` is the time to which it refers; null for the end of the
+ * simulation. `isFalseEnd` marks an alert that was resolved while its host was down.
  */
 export type Broken = Readonly<{ promise: string; atMs: number | null; isFalseEnd?: true }>
-/** A time in which a host does not answer. */
+/** A period in which a scraped host is down. */
 export type Outage = Readonly<{ host: string; fromMs: number; toMs: number }>
 export type Scrape = Readonly<{ atMs: number; by: string }>
 /** A notification about one alert that the pager has received. */
@@ -65,7 +65,7 @@ export class Workload {
   readonly calls: Call[] = []
   readonly written: ReadonlyMap<string, Written[]>
   readonly broken: Broken[] = []
-  /** Number of answered queries; then of those with a warning about missing samples. */
+  /** The number of successful queries. `partialReads` counts those with a warning about missing samples. */
   reads = 0
   partialReads = 0
   /** Set while an operator has split the hive. Neither side can then know that it lacks the other's samples. */
@@ -112,7 +112,7 @@ export class Workload {
     this.#isOver = true
   }
 
-  /** Asks a node often at both ends of a fault: while it has not yet noticed the fault, and while it catches up. */
+  /** Queries a node often at both ends of a fault: while it has not yet noticed the fault, and while it catches up. */
   watch(name: string, fromMs: number, toMs: number): void {
     for (const atMs of [...afterBeginMs.map((ms) => fromMs + ms), ...afterEndMs.map((ms) => toMs + ms)])
       this.#world.clock.after(atMs, () => {
@@ -226,8 +226,8 @@ export class Workload {
         // Other rejections are wrong, unless this attempt was delayed and another node has accepted the retry
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
-        // The sample is not readable yet after a refusal, because the other node may only have spooled it. Nor is it
-        // after the ack of a second hive, whose samples appear when that hive has joined the first.
+        // After a rejection the sample may not be readable yet, because the node that accepted it may only have spooled
+        // it. The same holds after an ack from a second hive, whose samples appear only when it has joined the first.
         if (appended === 1 && !pending && this.#world.isMember(node))
           sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedBy = node.name
@@ -236,7 +236,7 @@ export class Workload {
       },
       () => false,
     )
-    // A crashed node does not answer
+    // A crashed node never responds
     return Promise.race([response, clock.sleep(writeTimeoutMs).then(() => false)])
   }
 
@@ -252,8 +252,8 @@ export class Workload {
   }
 
   /**
-   * Checks that the response of a node is that of a single server: it has all samples that could be read before, and no
-   * others.
+   * Queries a node, and checks that it responds as a single server would: with all samples that were readable before,
+   * and with none that were not written.
    */
   async request(node: HiveNode): Promise<'complete' | 'partial' | 'failed'> {
     if (!this.#world.isMember(node)) return 'failed'

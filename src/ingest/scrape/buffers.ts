@@ -25,10 +25,15 @@ const lastingBytesMax = 1 << 20
 export class LayoutScratch {
   /** Seed for hashes of lines. Targets do not know it, so they cannot cause collisions on purpose. */
   readonly hashSeed: number
+  /** The layout of the previous response, expanded. */
   before = new FlatLayout()
+  /** The layout that is being built from the current response. */
   after = new FlatLayout()
+  /** An index of the series in `before`. */
   known = new PrefixIndex()
+  /** An index of the new series in `after`. */
   fresh = new PrefixIndex()
+  /** By entry of `before`: 1 if the current response has it too. */
   seen = new Uint8Array(1024)
   readonly number = new Float64Array(1)
   readonly readers: Readonly<Record<Dialect, LineReader>> = {

@@ -1,6 +1,7 @@
-// Reads responses series by series, and finds each by the fingerprint of its bytes. Only a new series has its labels
-// decoded. This is for protobuf, for conversion of classic histograms, and for feature flags that need more than one
-// line at a time (start times, type and unit labels). LayoutScrape reads plain formats faster.
+// Reads scrape responses series by series, and looks each series up by the fingerprint of its bytes, so that only new
+// series have their labels decoded. It is used for protobuf, for the conversion of classic histograms, and for feature
+// flags that need more than one line at a time (start times, type and unit labels). LayoutScrape reads the plain text
+// formats faster.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { exemplarFits, type Appender, type SeriesHandle } from '../../core/model/appender.ts'
@@ -63,7 +64,7 @@ const flag = {
 } as const
 const lastingFlags = flag.dropped | flag.tracked | flag.histogram
 
-/** What a series needs for start times and for the relabelling of metadata. */
+/** The additional state of a series for start times and for the relabelling of metadata. */
 type Extra = {
   startTimeMs: number
   startTimeMsNow: number
@@ -106,11 +107,14 @@ export class KeyedScrape implements SeriesCache {
   /** The current family. */
   readonly #lastType = { name: '', type: 'unknown' as MetricType }
   #round = 0
+  /** False while all series already have their staleness marker, as after a failed scrape. */
   #live = false
+  /** The handles of ended series, until `releaseVanished` releases them. */
   #vanished: SeriesHandle[] = []
+  /** The number of samples of the current scrape that count for the sample limit. */
   #taken = 0
   #seriesMax = Infinity
-  /** Taken histograms with too many buckets. As in Prometheus, they do not count for the sample limit. */
+  /** Histograms in `#taken` that have too many buckets. As in Prometheus, they do not count for the sample limit. */
   #overBucketLimit = 0
   /**
    * Sorted hashes of series that failed scrapes have counted as new, so that the next scrape does not count them again.
@@ -162,7 +166,10 @@ export class KeyedScrape implements SeriesCache {
       throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: bucketLimit })
   }
 
-  /** Ends the series that the response lacks. @param known the number of rows before this scrape. */
+  /**
+   * Adds staleness markers for the series that are missing from the response, and removes their rows.
+   * @param known the number of rows before this scrape.
+   */
   #endMissing(batch: BatchBuilder, known: number): void {
     const { flags, handles } = this.#series
     let first = 0

@@ -8,7 +8,7 @@ export class KeyedSeries<Extra> {
   length = 0
   handles = new Uint32Array(firstCapacity)
   flags = new Uint8Array(firstCapacity)
-  /** For what only some features need. Either empty, or with an entry for each row. */
+  /** State that only some features need. Either empty, or with an entry for each row. */
   readonly extras: Extra[] = []
   #highs = new Int32Array(firstCapacity)
   #lows = new Int32Array(firstCapacity)
@@ -42,7 +42,7 @@ export class KeyedSeries<Extra> {
     return row
   }
 
-  /** Removes the other rows, and renumbers these. */
+  /** Removes the rows for which `isKept` is false, and renumbers the rest. */
   retain(isKept: (row: number) => boolean): void {
     const { handles, flags, extras } = this
     let length = 0

@@ -1,19 +1,23 @@
-// The hot path of scraping: lines in which only the number has changed. Nothing is allocated or hashed for them.
+// The hot path of scraping: reads lines that equal those of the previous response (its layout, see layout.ts) except
+// for the value. Nothing is allocated or hashed for them.
 import { readSimpleNumber } from '../../../protocols/exposition/numbers.ts'
 import type { BatchBuilder } from './batch.ts'
 import { flag, type Layout } from './layout.ts'
 
 import { endsPrefix, SPACE, type LayoutScan } from './layout-scan.ts'
 
-/** How a step ended: the whole body has the lines of the last one, lines are left to compare, or a line differs. */
+/**
+ * The results of `readAligned`. `whole`: the entire response matches the layout. `more`: all lines so far match, and
+ * more are left. `changed`: a line differs.
+ */
 export const aligned = { whole: 0, more: 1, changed: 2 } as const
 /** Lines in one step, which takes a millisecond or two. */
 const alignedLines = 1 << 15
 const plainSample = flag.sample | flag.tracked
 
 /**
- * Reads lines that are where they were in the last body, from `scan.at` on, up to the first one that differs or for one
- * step.
+ * Reads lines that are in the same position as in the previous response, starting at `scan.at`. Stops at the first line
+ * that differs, or after one step's worth of lines.
  */
 export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilder): number {
   const { count, shared, ends, suffixes, handles: known, flags } = layout

@@ -1,5 +1,6 @@
-// Reads a response from its first changed line on. A line is looked for a few entries ahead in the old layout, then in
-// an index of all. Unknown series get their labels and a handle, and series that are not found get staleness markers.
+// Reads a response from the first line that differs from the previous response (its layout, see layout.ts). Each line
+// is first looked for among the next few entries of the old layout, and then in an index of all entries. New series get
+// their labels and a handle, and series that are missing from the response get staleness markers.
 import type { Steps } from '../../core/base/steps.ts'
 import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import { hashRange } from '../../core/model/label-bytes.ts'
@@ -15,7 +16,7 @@ import { hasHash } from './sorted-hashes.ts'
 
 import { endsPrefix, type LayoutScan } from './layout-scan.ts'
 
-/** What earlier scrapes have left (see LayoutScrape), and how new series are opened. */
+/** The state from earlier scrapes (the fields of LayoutScrape), and what is needed to open new series. */
 export type KnownSeries = Readonly<{
   layout: Layout
   dialect: Dialect
@@ -31,7 +32,7 @@ const changedLines = 256
 const lineBytes = 100
 /** Entries of a layout that are copied or looked through in one step. */
 const copiedEntries = 1 << 13
-/** Entries looked at ahead of the expected one before the index of all is made. */
+/** The number of entries that are searched ahead of the expected one, before an index of all entries is built. */
 const lookAhead = 16
 
 /** Reads from `scan.at` to the end, and leaves the new layout in `scan.scratch.after`. */
@@ -68,6 +69,8 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
       left = changedLines
       yield
     }
+    // `k` is the entry of the old layout that is expected next. The entries from `runStart` to `k` have matched, and
+    // are not yet copied to the new layout.
     if (k < old.count) {
       at.entry = k
       at.line = position
@@ -102,6 +105,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
     scan.scraped++
     const own = honorTimestamps && reader.hasTime
     const trackedFlag = scan.isTracked(reader, own) ? flag.tracked : 0
+    // Look for the series in the old layout. `m` is its entry there, or −1.
     let m = findAhead(scan, before, k, view, from, to, flag.sample | flag.dropped)
     let hash = -1
     if (m < 0 && old.count > 0) {
@@ -136,6 +140,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
     }
     runStart = k
     if (hash < 0) hash = hashRange(view, from, to, scratch.hashSeed) >>> 0
+    // The series is new, but an earlier line of this response may have opened it already.
     const twin = scratch.fresh.find(after, hash, view, from, to)
     if (twin >= 0) {
       if ((after.flags[twin]! & flag.dropped) !== 0) after.push(view, from, to, 0, flag.dropped)
@@ -181,8 +186,8 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
 }
 
 /**
- * Handles lines behind a change that are again the same as before. They are only counted, and copied together at the
- * end of the run. Continues at `scan.at`.
+ * Reads a run of lines that match the old layout again after a change, starting at `scan.at`. Their samples are added
+ * to the batch here, and the caller copies their entries to the new layout all at once.
  * @returns true if the step ends before the run does.
  */
 function readUnchanged(scan: LayoutScan, known: KnownSeries, batch: BatchBuilder): boolean {

@@ -1,5 +1,5 @@
-// One response while it is compared with a layout: the position in both, the counts, and how samples get into the
-// batch.
+// The state of comparing one response with the layout of the previous one (layout.ts): the position in both, and the
+// counts. It also adds samples to the batch.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { exemplarFits, type SeriesHandle } from '../../core/model/appender.ts'
 import { readExemplar } from '../../../protocols/exposition/entries.ts'
@@ -24,7 +24,10 @@ export class LayoutScan {
   readonly bytes: Uint8Array
   readonly view: DataView
   readonly end: number
-  /** The next entry of the layout, the start of its suffix, and the starts of the current and the previous line. */
+  /**
+   * The current position. In the layout: the next entry, and the offset of its suffix. In the response: the offsets of
+   * the current line and of the line before it.
+   */
   readonly at = { entry: 0, suffix: 0, line: 0, lineBefore: 0 }
   /** The handles of new series, and of those that have ended. */
   readonly opened: SeriesHandle[] = []
@@ -49,7 +52,7 @@ export class LayoutScan {
     this.#latestMs = nowMs + aheadMsMax
   }
 
-  /** For a new series, whose line becomes the next entry of the new layout. */
+  /** Records a newly opened series, whose line becomes the next entry of the new layout. */
   noteOpened(handle: SeriesHandle): void {
     this.opened.push(handle)
     this.openedEnd = this.scratch.after.count + 1
@@ -91,8 +94,8 @@ export class LayoutScan {
 }
 
 /**
- * Whether a whole series ends here, and not only the beginning of a longer name: a space follows, or the last character
- * is a brace.
+ * Whether the name and labels of a line end at this offset, so that a match is not just the beginning of a longer name.
+ * That is the case if white space follows, or if the last character is a closing brace.
  */
 export function endsPrefix(bytes: Uint8Array, at: number): boolean {
   return bytes[at] === SPACE || bytes[at] === 9 || bytes[at - 1] === 125

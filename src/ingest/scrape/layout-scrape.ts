@@ -31,8 +31,8 @@ const noHashes: Uint32Array = new Uint32Array(0)
 
 export class LayoutScrape implements SeriesCache {
   /**
-   * The format that the layout was made from. A target may change it, because prefixes of lines are the same in all
-   * text formats.
+   * The format that the layout was made from. The layout stays usable if the target changes its format, because names
+   * and labels are written the same way in all text formats.
    */
   #layoutDialect: Dialect = 'text'
   readonly #labels: SampleLabels

@@ -1,5 +1,6 @@
-// The layout of a target's last response, in as little memory as possible: for each entry (line) the name and labels as
-// bytes, without what the previous entry also has, and its series.
+// The layout of a target's last response, in as little memory as possible. It has an entry for each line, with the
+// line's prefix and its series. The prefix is the line up to the value (the name and labels), or the whole line for a
+// comment. Prefixes are front-coded: the leading bytes that an entry shares with the previous one are not stored.
 //
 //   entry k   │ shared[k] │ bytes taken over from the start of entry k − 1's prefix
 //             │ suffixes[ends[k − 1], ends[k]) │ the other bytes of its prefix

@@ -1,7 +1,7 @@
-// Keeps scrapes within their share of the memory budget. A response is watched while it arrives, and is given up as
-// soon as it is clear that it exceeds the job's `sample_limit`, or that reading it would take more memory than there
-// is. Small responses are not watched, nor those of a size that the target has delivered before, so a flood from other
-// targets does not affect them.
+// Keeps scrapes within their share of the memory budget. A response is watched while it arrives, and is aborted as soon
+// as it clearly exceeds the job's `sample_limit`, or would take more memory to parse than is available. Responses that
+// are small, or about as large as one that the target has delivered before, are not watched. So a flood of series from
+// other targets does not affect them.
 import { readLabels } from '../../../protocols/exposition/entries.ts'
 import { lineReaderFor } from '../../../protocols/exposition/dialects.ts'
 import { entry } from '../../../protocols/exposition/line-reader.ts'
@@ -41,9 +41,9 @@ export class ScrapeMemory {
   }
 
   /**
-   * The memory for large responses. They may borrow half of what the head does not use; their series may need the other
-   * half. After a restart, a target's usual size is not known, and its own series may fill the head. So while the
-   * process has memory to spare, a response may take as much as with an empty head.
+   * The memory limit for large responses. They may borrow half of the head's unused memory, since their series may need
+   * the other half. After a restart, however, a target's usual size is unknown, and its own series may already fill the
+   * head. So as long as the process has memory to spare, a response may take as much as it could with an empty head.
    */
   get bytesMax(): number {
     const { scrapeBytes, headBytes, queryBytes } = this.#budget
@@ -53,7 +53,7 @@ export class ScrapeMemory {
     return Math.max(besides(this.#headBytes()), Math.min(besides(0), spareBytes))
   }
 
-  /** The memory that is kept for later responses. */
+  /** The maximum size of the buffers that are kept for reuse by later responses. */
   get spareBytesMax(): number {
     return this.#budget.scrapeBytes / 4
   }
@@ -64,9 +64,9 @@ export class ScrapeMemory {
 }
 
 export type WatchOptions = Readonly<{
-  /** The size of a response whose series were all stored. */
+  /** The size of the target's last watched response whose series were all stored; 0 if there was none. */
   provenBytes: number
-  /** 0 if there is none, or if lines may be dropped or merged before it applies. */
+  /** The job's `sample_limit`; 0 if there is none, or if lines may be dropped or merged before it applies. */
   sampleLimit: number
 }>
 
@@ -80,7 +80,7 @@ export class BodyWatch {
   #lineStart = 0
   /** Lines with samples so far. They are only counted once the response is watched. */
   lines = 0
-  /** Why the response was given up; '' if it was not. */
+  /** Why the response was aborted; '' if it was not. */
   error = ''
 
   constructor(memory: ScrapeMemory, body: BodyBuffer, options: WatchOptions) {
@@ -147,7 +147,7 @@ export class BodyWatch {
   }
 }
 
-/** Protobuf has control characters from its first family on. */
+/** Tells the text formats from protobuf, which has control characters within its first metric family. */
 function isText(bytes: Uint8Array): boolean {
   return bytes.subarray(0, 1024).every((byte) => byte >= 32 || byte === 9 || byte === lineFeed || byte === 13)
 }

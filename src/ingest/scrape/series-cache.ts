@@ -27,7 +27,7 @@ export interface SeriesCache {
   markStale(batch: BatchBuilder): void
   /** Releases the handles of series that ended in the last ingest. To be called after the batch was appended. */
   releaseVanished(): void
-  /** Releases the handles of series that a limit has refused, so that the next scrape takes them for new ones. */
+  /** Releases the handles of series that a limit has refused, so that the next scrape treats them as new. */
   forgetRefused(): void
   /** Releases all handles. */
   release(): void

@@ -1,8 +1,8 @@
 // A set of series hashes as a sorted array.
 
 /**
- * The sorted union of both. Its size is limited, so that the series of a target that always fails are forgotten in
- * time.
+ * The sorted union of both sets. If `known` is much larger than `fresh`, it is discarded, so that the set does not grow
+ * without bound for a target that always fails.
  */
 export function mergeHashes(known: Uint32Array, fresh: Uint32Array): Uint32Array {
   if (known.length > fresh.length * 2 + 1000) return fresh.sort()

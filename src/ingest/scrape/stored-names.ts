@@ -4,8 +4,8 @@ import type { FamilyMetadata } from './series-cache.ts'
 /** What the names of series may have in addition to the name of their family. */
 const suffixes = ['', '_total', '_bucket', '_sum', '_count', '_created', '_gsum', '_gcount', '_info']
 /**
- * If a target exposes more names than this, or if names are changed into more than this, its metadata keeps the exposed
- * names.
+ * `namesMax` limits the exposed names that are tracked; the metadata of further names keeps the exposed name.
+ * `storedMax` limits the stored names that are tracked for one exposed name.
  */
 const namesMax = 10_000
 const storedMax = 100

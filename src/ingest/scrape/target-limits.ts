@@ -1,5 +1,5 @@
-// What a target remembers about limits between its scrapes: the size of response that has worked, and which limit
-// refuses its new series.
+// The state that a target keeps about limits between its scrapes: the response size that has been stored successfully,
+// and the series limit that refuses its new series, if any.
 import { refusedRetryMs, type AppendResult } from '../../core/model/appender.ts'
 import { causeText } from '../../core/model/series-limits.ts'
 import type { BodyBuffer } from '../../core/ports/body-buffer.ts'
@@ -7,11 +7,11 @@ import { BodyWatch, type ScrapeMemory } from './scrape-memory.ts'
 import { nextWaitMs } from '../../core/base/back-off.ts'
 
 /**
- * In a rollout, room appears a few scrapes after the first refusal, when the old targets have ended. So the wait begins
- * short.
+ * The first wait before refused series are tried again. It is short, because in a rollout room appears a few scrapes
+ * after the first refusal, when the old targets have ended.
  */
 const firstRetryMs = 1_000
-/** A scrape replaces its series if more than half of them, and more than this many, are new. */
+/** A scrape counts as replacing the target's series if more than half of them, and more than this many, are new. */
 const replacedSeriesMin = 1_000
 
 export class TargetLimits {
@@ -34,18 +34,21 @@ export class TargetLimits {
     return watch
   }
 
-  /** Takes the counts of a response that was read. */
+  /** Records the counts of a response that was read. */
   read({ kept, added }: Readonly<{ kept: number; added: number }>): void {
     this.#replacingScrapes = added > Math.max(replacedSeriesMin, kept / 2) ? this.#replacingScrapes + 1 : 0
   }
 
-  /** Whether the last two scrapes have replaced their series. One does so after every start. */
+  /**
+   * Whether each of the last two scrapes has replaced the target's series. A single such scrape is normal, since all
+   * series are new after a start.
+   */
   get isFlooding(): boolean {
     return this.#replacingScrapes >= 2
   }
 
   /**
-   * Takes the result of a scrape's append.
+   * Records the result of a scrape's append.
    * @param watchedBytes the size of a watched response that was read successfully, or 0.
    */
   appended({ overLimit, firstOverLimit, pending }: AppendResult, watchedBytes: number, nowMs: number): void {
@@ -60,7 +63,8 @@ export class TargetLimits {
       this.refusal = ''
       this.#waitMs = firstRetryMs
       this.forget()
-      // Only a watched size counts, so that the allowance for growth is not granted again and again
+      // Only the size of a watched response counts. A response within the allowance for growth is not watched, so the
+      // allowance does not compound.
       if (watchedBytes > 0) this.#provenBytes = watchedBytes
     }
   }

@@ -1,5 +1,5 @@
-// Scrapes one target: fetches, reads the response, adds report series and appends. It also keeps what the API shows of
-// the target. The target's actor decides when.
+// Scrapes one target: fetches and parses the response, adds the report series, and appends the samples. It also keeps
+// the state that the API shows for the target. The target's actor decides when to scrape.
 //
 //   fetch ──▶ ingest into the shared batch ──▶ staleness markers, report series ──▶ append
 //     └─ failed ──▶ staleness markers for everything, `up` 0
@@ -139,13 +139,14 @@ export class TargetScrape {
   }
 
   /**
-   * One scrape. Samples get the slot's time, so a target scraped twice for a slot makes the same samples. Never
-   * rejects.
-   * @param signal ends the request early: then nothing is written at all.
+   * Performs one scrape. Never rejects.
+   * @param slotMs the time for which the scrape is scheduled. Samples get this time (see `#sampleTime`), so a target
+   * that is scraped twice for one slot yields the same samples.
+   * @param signal aborts the request, in which case nothing is written.
    */
   async scrape(slotMs: number, signal?: Cancellation): Promise<ScrapeOutcome> {
     const { clock, metrics, bodies, buffers } = this.#deps
-    // A target that takes nearly its whole interval stays late once it is late. Leaving out a slot ends that
+    // A target that takes nearly its whole interval stays late once it is late. Skipping a slot lets it catch up
     if (this.#overtakenScrapes === overtakenScrapesMax) {
       this.#overtakenScrapes = 0
       return { ok: false, durationMs: 0, error: overtakenError }
@@ -212,7 +213,7 @@ export class TargetScrape {
       buffers.give(taken)
     }
     if (this.#released) return { ok: false, durationMs: clock.monotonicMs() - startMs, error: 'scrape was ended' }
-    // If the storage has answered at once, the result is counted before the scrape ends
+    // If the append has already resolved, this lets its result be counted before the scrape ends
     await Promise.resolve()
     const durationMs = clock.monotonicMs() - startMs
     if (this.#job.options.extraScrapeMetrics) metrics.scrapeDuration.observe(durationMs / 1000)
@@ -220,16 +221,19 @@ export class TargetScrape {
   }
 
   /**
-   * Whether a response that has just arrived may be newer than another node's scrape of the next slot. With the time of
-   * its own slot, it would make counters go backwards, which `rate` takes for a reset. A later time would be wrong too,
-   * because the response may as well be old, and have waited for this process.
+   * Whether a response that has just arrived may be newer than another node's scrape of the next slot. Stored at the
+   * time of its own slot, it would make counters go backwards, which `rate` takes for a reset. A later time would be
+   * wrong too, because the response may instead be old, and only have waited for this process to read it.
    */
   #mayBeOvertaken(slotMs: number): boolean {
     const hasNextSlotBegun = this.#deps.clock.nowMs() >= slotMs + this.#target.intervalMs
     return hasNextSlotBegun && !this.isHandedOver && this.mayRunElsewhere()
   }
 
-  /** Not while a batch is being filled or appended, because it has their handles. */
+  /**
+   * Lets the next scrape retry the refused series. Does nothing while a batch is being filled or appended, because the
+   * batch has their handles.
+   */
   #forgetRefused(): void {
     if (this.#slow !== null || this.#isEnding || !this.#limits.shouldForget(this.#deps.clock.monotonicMs())) return
     this.#cache.forgetRefused()
@@ -287,7 +291,7 @@ export class TargetScrape {
     }
   }
 
-  /** Takes the place of a scrape while the target is paused: its series have ended, and go on with the next scrape. */
+  /** Called instead of `scrape` while the target is paused. Ends its series, which continue with the next scrape. */
   async pause(slotMs: number): Promise<void> {
     this.health = 'unknown'
     this.lastError = ''

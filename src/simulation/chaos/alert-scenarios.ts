@@ -11,7 +11,7 @@ import { until } from './catch-up.ts'
 import type { Scenario } from './scenario.ts'
 
 const deliveryMsMax = 30_000
-/** Debian's package has another name. */
+/** The path of Prometheus' Alertmanager, if it is installed. Debian's package gives it another name. */
 const stockAlertmanager = onPath('alertmanager') ?? onPath('prometheus-alertmanager')
 
 export const alertScenarios: readonly Scenario[] = [

@@ -1,4 +1,4 @@
-// Requests to an Alertmanager from outside. Throws if a request is refused, or its response does not come in time.
+// A client for the HTTP API of an Alertmanager. Throws if a request is rejected or times out.
 const responseMsMax = 10_000
 
 async function request(url: string, body?: object, headers: Readonly<Record<string, string>> = {}): Promise<string> {

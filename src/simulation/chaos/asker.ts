@@ -1,6 +1,6 @@
-// Asks every node repeatedly, during the faults, how many samples the clients have written.
-// An answer may be an error, or say that it is incomplete. Any other answer must have all samples that were
-// acknowledged before the request, except for those that a node which is partitioned keeps on its disk.
+// Checks query results during the faults: repeatedly queries every node for the number of samples that the clients have
+// written. A response may be an error, or be marked as partial. Any other response must contain all samples that were
+// acknowledged before the request, except those that a partitioned node has spooled on its disk.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { smallest } from '../../core/base/extremes.ts'
 import { clientMetric, seriesOfClient, writtenRange, type Client } from './client.ts'
@@ -11,9 +11,9 @@ import type { Timeline } from './timeline.ts'
 const everyMs = 500
 
 export class Asker {
-  /** Number of answers that lacked samples without saying so. */
+  /** Number of responses that lacked samples without a warning. */
   silent = 0
-  /** Number of answers that said that they are incomplete. */
+  /** Number of responses that were marked as partial. */
   partial = 0
   readonly #clients: readonly Client[]
   readonly #timeline: Timeline
@@ -25,7 +25,7 @@ export class Asker {
   readonly #storedMs = new Map<string, number>()
   #isOver = false
 
-  /** @param nodes nodes that are added to this list later are asked as well. */
+  /** @param nodes nodes that are added to this list later are queried as well. */
   constructor(nodes: readonly Program[], clients: readonly Client[], timeline: Timeline) {
     this.#clients = clients
     this.#timeline = timeline
@@ -54,7 +54,7 @@ export class Asker {
     await Promise.all(asking)
   }
 
-  /** Repeats a request until the node answers. */
+  /** Repeats a request until `stop` is called, skipping the times when the node is not running. Errors are ignored. */
   async #retry(node: Program, request: () => Promise<void>): Promise<void> {
     while (!this.#isOver) {
       if (node.isRunning) await request().catch(() => {})
@@ -62,6 +62,7 @@ export class Asker {
     }
   }
 
+  /** Advances `#storedMs` if the node is connected to the hive and has nothing spooled. */
   async #poll(node: Program): Promise<void> {
     const nowMs = Date.now()
     const { cutOff, recordsKept } = await clusterStatus(node.url)
@@ -69,8 +70,8 @@ export class Asker {
   }
 
   async #request(node: Program): Promise<void> {
-    // A client writes a sample only when the previous one has been acknowledged, so all samples up to this time have
-    // been
+    // A client writes a sample only after the previous one was acknowledged, so all samples up to this time are
+    // acknowledged
     const timeMs = smallest(this.#clients.map(({ acknowledged }) => acknowledged.at(-1)!.timeMs))
     const counts = this.#clients.map(({ name, acknowledged }) => {
       const stored = acknowledged.filter(

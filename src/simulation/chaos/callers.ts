@@ -1,5 +1,5 @@
-// Finds the process at the other end of a local connection in Linux' /proc.
-// A link has two ends, but a server behind a door sees only the door.
+// Finds the process at the other end of a local connection, using Linux' /proc. The proxies of network.ts need this to
+// know which link a connection belongs to.
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 /** The address of a socket as in /proc/net/tcp: 127.0.0.1 in the byte order of the machine, and the port. */

@@ -1,4 +1,4 @@
-// Waits until a hive has recovered: all nodes give complete answers, and each shard has its replicas.
+// Waits until a hive has recovered: all nodes return complete query results, and each shard has its replicas.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/base/errors.ts'
 import { clientMetric, writtenRange, type Client } from './client.ts'
@@ -17,7 +17,9 @@ export async function isSettled(nodes: readonly Asked[]): Promise<boolean> {
 }
 
 /**
- * @returns seconds until all nodes answer with all samples that are acknowledged now, and each shard has its replicas.
+ * Waits until all nodes return all samples that are acknowledged now, and each shard has its replicas. Gives up
+ * silently after `catchUpMsMax`.
+ * @returns the seconds that it has waited.
  */
 export async function catchUp(nodes: readonly Asked[], clients: readonly Client[]): Promise<number> {
   const startMs = performance.now()

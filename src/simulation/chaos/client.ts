@@ -4,7 +4,10 @@ import snappy from 'snappyjs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { encodeWriteV1 } from '../../../protocols/remote/write-encode.ts'
 
-/** `value` is the number of the sample. `ackedMs` is Infinity until a node, named in `by`, has accepted it. */
+/**
+ * `value` is the number of the sample. `ackedMs` is Infinity until a node has accepted it, and `by` is the URL of that
+ * node.
+ */
 export type Written = { readonly timeMs: number; readonly value: number; ackedMs: number; by: string }
 
 export const clientMetric = 'chaos_written'
@@ -18,7 +21,7 @@ const lastTriesMs = 30_000
 export class Client {
   readonly name: string
   readonly written: Written[] = []
-  /** Answers that neither accepted a sample nor asked for another attempt. */
+  /** The 4xx responses, after which a sample is not retried. */
   readonly refusals: string[] = []
   slowestMs = 0
   readonly #nodes: () => readonly string[]

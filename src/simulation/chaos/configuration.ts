@@ -16,7 +16,7 @@ export const ruleSeries = 'hosts:up:sum'
 
 /** The tenant that owns the hosts with odd numbers. */
 export const team = 'shop'
-/** Only there to name the label of tenants. */
+/** An access file that grants everything. It exists only to name the label that identifies tenants. */
 export const accessFile = 'scope_label: team\ngrants: [{everyone: true, may: [admin]}]\n'
 
 export const rules = `groups:
@@ -56,9 +56,9 @@ scrape_configs:
 }
 
 /**
- * Each host has its own group, so that a notification is about one host. The interval of groups is longer than one
- * Alertmanager waits for the other; otherwise both might notify at the same moment.
- * @param skipsTeam leaves the team's alerts to the routes that it has saved.
+ * Each host has its own alert group, so that a notification is about one host. `group_interval` is longer than the time
+ * that one Alertmanager waits for the other; otherwise both might notify at the same moment.
+ * @param skipsTeam leaves the team's alerts to the routes that the team has saved.
  */
 export function alertmanagerConfiguration(pager: number, skipsTeam = false): string {
   const routes = skipsTeam ? `{matchers: [team=${team}], receiver: nobody}` : ''
@@ -68,8 +68,8 @@ receivers: [{name: nobody}, {name: pager, webhook_configs: [{url: 'http://127.0.
 }
 
 /**
- * The account of all clients without a name. It allows what three nodes with four shards need, and one stream of
- * another program.
+ * A NATS account with tight limits, which all clients without credentials use. It allows what three nodes with four
+ * shards need, and one stream of another program.
  */
 const limitedAccount = [
   'accounts { limited: { users: [{ user: one, password: one }], jetstream: { max_store: 24MB, max_streams: 7, max_consumers: 3 } } }',

@@ -1,4 +1,4 @@
-// Simulates another program in the NATS account of a hive, whose stream uses all the room of the account.
+// Simulates another program in the NATS account of a hive, whose stream uses up the account's storage quota.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JetStreamApiError, jetstream, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
@@ -9,7 +9,7 @@ const smallestBytes = 1 << 8
 const retryMs = 100
 
 /**
- * Resolves when the account is full. Also uses room that becomes free later.
+ * Resolves when the account is full, and keeps filling any space that becomes free later.
  * @returns a function that frees everything.
  */
 export async function fillAccount(servers: readonly string[]): Promise<() => Promise<void>> {

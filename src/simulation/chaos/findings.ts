@@ -1,4 +1,5 @@
-// Checks a scenario from outside, by the records of clients and the pager, and by the answers of all nodes at the end.
+// Checks the outcome of a scenario from outside, using the records of the clients and the pager, and the final query
+// results of all nodes.
 import { clientMetric, seriesOfClient, type Client } from './client.ts'
 import { evaluationMs, ruleSeries, scrapeMs } from './configuration.ts'
 import { hostNames } from './hosts.ts'
@@ -9,13 +10,13 @@ import type { Timeline } from './timeline.ts'
 export type Figures = {
   /** Number of samples, over all series, that clients know to be acknowledged. */
   acknowledged: number
-  /** Number of acknowledged samples that are missing in the answer of a node. */
+  /** Number of acknowledged samples that are missing from a node's query result. */
   lost: number
   /** Number of samples that nobody wrote, or that have another value. */
   wrong: number
-  /** Number of answers, of any node at any time, that lacked acknowledged samples without saying so. */
+  /** Number of responses, of any node at any time, that lacked acknowledged samples without a warning. */
   silent: number
-  /** Number of answers that said that samples are missing. */
+  /** Number of responses with a warning that samples are missing. */
   partial: number
   /** The longest time that a client waited for an acknowledgement. */
   slowestWriteSeconds: number
@@ -27,11 +28,11 @@ export type Figures = {
   pages: number
   doublePages: number
   missedPages: number
-  /** Time from the end of the last fault until all nodes gave complete answers and each shard had its replicas. */
+  /** Time from the end of the last fault until all nodes returned complete results and each shard had its replicas. */
   catchUpSeconds: number
 }
 
-/** Values up to which a figure does not count as a broken promise. All other figures must be 0. */
+/** The highest values of these figures that do not count as violations. `judge` has the figures that must be 0. */
 export type Limits = Readonly<{
   longestGapSeconds: number
   doublePages: number
@@ -42,7 +43,7 @@ export const usualLimits: Limits = { longestGapSeconds: 12, doublePages: 0, rule
 
 type Report = (problem: string) => void
 
-/** Compares the samples in a node's answers with those that clients wrote. */
+/** Compares the samples that a node returns with those that the clients wrote. */
 export async function checkSamples(
   node: Readonly<{ name: string; url: string }>,
   clients: readonly Client[],
@@ -77,7 +78,7 @@ export async function checkSamples(
   return { lost, wrong }
 }
 
-/** Finds times without scrapes and without evaluations, by the answers of a node. */
+/** Finds missed scrapes and rule evaluations, from the gaps in the series that a node returns. */
 export async function checkSlots(
   url: string,
   range: string,
@@ -122,7 +123,7 @@ export function checkPages(
   return { pages: pager.pages.length, doublePages: pager.doubles().length, missedPages: missed.length }
 }
 
-/** Describes the broken promises. */
+/** Describes each violation: a figure that exceeds its limit. */
 export function judge(figures: Figures, limits: Limits): string[] {
   const { lost, wrong, silent, longestGapSeconds, ruleSlotsMissed, doublePages, missedPages, catchUpSeconds } = figures
   const seconds = (value: number): string => `${value.toFixed(1)} s`

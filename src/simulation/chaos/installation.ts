@@ -37,7 +37,7 @@ export type Needs = Readonly<{
   natsServers: number
   nodes: number
   alertmanagers: number
-  /** Of each shard. Default: 2. */
+  /** The number of replicas of each shard. Default: 2. */
   replicas?: number
   /** Whether each node runs its embedded Alertmanager, in which a team has saved routes. */
   embedsAlertmanagers?: true
@@ -49,9 +49,9 @@ export type Needs = Readonly<{
   hasClock?: true
   /** Another version of Promhive, with which nodes are started at first. */
   launcher?: string
-  /** Whether hosts are found by asking a server, which is called `discovery` in the network. */
+  /** Whether hosts are found by HTTP service discovery, whose server is called `discovery` in the network. */
   hasDiscovery?: true
-  /** Whether the hive has a limited NATS account, whose room others can use. */
+  /** Whether the hive has a NATS account with a storage quota, which other programs can use up. */
   isLimited?: true
   /** Whether NATS syncs each record, as the manual recommends. */
   syncsAlways?: true
@@ -74,7 +74,7 @@ export class Installation {
   readonly #needs: Needs
   #natsDoors: readonly number[] = []
   #pagerDoor = 0
-  /** Those that `replaceNats` has replaced. They must still be ended with the installation. */
+  /** The nats-servers that `replaceNats` has replaced. They must still be ended with the installation. */
   #oldNatsServers: readonly Program[] = []
   /** Number of nodes that have a name, including those that are still starting. */
   #nodeCount = 0
@@ -259,7 +259,7 @@ export class Installation {
   async #createAlertmanagers(stock: string | undefined): Promise<number[]> {
     const names = Array.from({ length: this.#needs.alertmanagers }, (_, i) => `a${i + 1}`)
     const ports = await Promise.all(names.map(async () => ({ web: await freePort(), gossip: await freePort() })))
-    // With `true`, a door also forwards UDP
+    // With `isGossip`, a door also forwards UDP
     const gossipDoors = await Promise.all(
       names.map((name, i) => this.network.door(name, ports[i]!.gossip, { isGossip: true })),
     )

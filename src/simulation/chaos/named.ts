@@ -1,5 +1,5 @@
-// Causes faults in a test installation of the user: pauses or kills the given processes, and writes to and asks the
-// given nodes. Touches nothing else.
+// Causes faults in the user's own test installation: pauses or kills the given processes, while it writes to and
+// queries the given nodes. Touches nothing else.
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,5 +1,5 @@
-// The network between the programs of an installation on one machine. Each server has a door, which is the address that
-// other programs use:
+// The network between the programs of an installation on one machine. Each server has a door: a proxy in front of it,
+// whose address the other programs use, and at which traffic can be cut or delayed.
 //
 //   n1 ──▶ door of s2 ──▶ s2        n2 ──▶ door of s2 ──▶ s2        the links n1>s2, n2>s2 and those back can fail one by one
 import { createSocket, type Socket as Datagrams } from 'node:dgram'
@@ -23,7 +23,7 @@ export class Network {
   readonly #datagrams: Datagrams[] = []
   readonly #sockets = new Set<Socket>()
 
-  /** Sets the process that has this name now. */
+  /** Records the current process ID of the program with this name. */
   runs(name: string, pid: number): void {
     this.#pids.set(name, pid)
   }
@@ -49,7 +49,9 @@ export class Network {
     for (const from of names) for (const to of names) if (from !== to) this.link(from, to).delayMs = delayMs
   }
 
-  /** Opens a port that leads to another one. `isGossip`: also for datagrams. */
+  /**
+   * Opens a proxy to `port` of the program `to`, and returns the proxy's port. With `isGossip`, it forwards UDP too.
+   */
   async door(to: string, port: number, { isGossip = false } = {}): Promise<number> {
     const server = createServer(
       { allowHalfOpen: true, noDelay: true },
@@ -99,7 +101,7 @@ export class Network {
     socket.on('error', () => {})
   }
 
-  /** Opens a socket behind the door for each sender of datagrams, so that answers find their way back. */
+  /** Forwards UDP. Each sender gets its own socket behind the door, so that responses can be routed back to it. */
   async #openDatagrams(door: number, to: string, port: number): Promise<void> {
     const outer = createSocket('udp4')
     await new Promise<void>((resolve, reject) => outer.once('error', reject).bind(door, loopback, resolve))

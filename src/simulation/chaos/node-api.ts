@@ -1,4 +1,4 @@
-// Requests to a node from outside: queries, and the state of the hive. Throws if an answer does not come in time.
+// A client for the HTTP API of a node: queries, and the status of the hive. Throws if a request times out.
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 
 const responseMsMax = 10_000
@@ -36,7 +36,7 @@ export async function samples(url: string, query: string): Promise<Series[]> {
   }))
 }
 
-/** Values by a label, and whether the answer says that samples are missing. */
+/** Runs an instant query. Returns the values by one label, and whether the response is marked as partial. */
 export async function valuesBy(
   url: string,
   label: string,

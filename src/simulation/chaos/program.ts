@@ -26,6 +26,7 @@ export class Program {
   readonly #network: Network
   readonly #timeline: Timeline
   readonly #children: Child[] = []
+  /** Ends the timeline event of the current stop, kill or pause. */
   #isOver: () => void = () => {}
 
   constructor(options: ProgramOptions, network: Network, timeline: Timeline) {
@@ -64,7 +65,7 @@ export class Program {
     this.#isOver = () => {}
   }
 
-  /** Ends the program in order, as for an upgrade. */
+  /** Shuts the program down gracefully, as for an upgrade. */
   async stop(): Promise<void> {
     this.#isOver = this.#timeline.begin(this.name, 'is stopped')
     await this.#children.at(-1)!.end()
@@ -89,7 +90,7 @@ export class Program {
     this.#isOver = () => {}
   }
 
-  /** Kills the program for good. It may be paused, or unable to end in order. */
+  /** Kills the program for good, without a graceful shutdown, because it may be paused or unable to shut down. */
   async end(): Promise<void> {
     const child = this.#children.at(-1)
     child?.kill()

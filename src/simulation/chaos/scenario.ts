@@ -1,5 +1,5 @@
-// Runs a scenario: starts an installation, waits until it works, causes faults, lets it recover, and checks the
-// promises.
+// Runs a scenario of `promhive chaos`: starts an installation, waits until it works, causes faults, lets it recover,
+// and checks the guarantees.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
@@ -32,13 +32,13 @@ export type Result = Readonly<{
   events: readonly TimelineEvent[]
   /** The figures that could be measured. */
   figures: Partial<Figures> | null
-  /** Broken promises, with the evidence. */
+  /** The violations, with their evidence. */
   broken: readonly string[]
   /** Directory with the logs and data of the scenario, if they were kept. */
   kept: string
 }>
 
-/** What a scenario works with. */
+/** The arguments of a scenario's `run`. */
 export type Stage = Readonly<{
   installation: Installation
   timeline: Timeline
@@ -52,9 +52,9 @@ const warmUpMsMax = 180_000
 const passedOnMs = 1_000
 /** A host that works again before this time may not have caused a notification. */
 const notifiedMsMax = 15_000
-/** Fails before the faults, and for good. Its notification must not be repeated. */
+/** The host that goes down before the faults, and stays down. Its notification must not be repeated. */
 const downBefore = 'h0'
-/** Fails during the faults. */
+/** The host that is down during the faults. */
 const downMeanwhile = 'h1'
 
 export async function runScenario(
@@ -105,7 +105,7 @@ export async function runScenario(
     const checked = []
     for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, report))
     const slots = await checkSlots(nodes[0]!.url, range, sinceMs, timeline)
-    // nothing comes between this wait and the count: a page that is late may be followed by one that corrects it
+    // Pages are counted right after this wait, because a late page may still be followed by one that corrects it
     for (
       let waitedMs = 0;
       waitedMs < warmUpMsMax && checkPages(pager, expected).missedPages > 0;

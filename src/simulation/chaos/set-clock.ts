@@ -1,5 +1,5 @@
-// Changes the clock of one node. All programs share the clock of the machine, so a module is loaded before the node,
-// which adds the difference in a file to Date.now().
+// Changes the clock of one node. All programs share the clock of the machine, so the node preloads a module that adds
+// an offset, read from a file, to Date.now().
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 

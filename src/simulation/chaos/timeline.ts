@@ -34,7 +34,7 @@ export class Timeline {
     this.events.push({ lane, text, atMs, untilMs })
   }
 
-  /** Records something that should not happen. */
+  /** Like `note`, and also prints the event at once. */
   emit(lane: string, text: string): void {
     this.note(lane, text)
     this.#onLine(`${this.#seconds()}  ${lane} ${text}`)

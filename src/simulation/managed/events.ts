@@ -12,7 +12,7 @@ export type Scene = Readonly<{
   hive: ManagedWorld
   workload: Workload
   rng: Rng
-  /** Resolves when the pager has heard of the outage that began with this event, or when that is overdue. */
+  /** Resolves when the pager has been notified of the outage that began with this event, or when that is overdue. */
   paged: Promise<unknown>
 }>
 
@@ -45,7 +45,7 @@ export async function waitFor(clock: Clock, limitMs: number, condition: () => bo
   return condition()
 }
 
-/** Crashes one node or all of them while NATS moves, or soon after the event if that moves nothing. */
+/** Crashes one node or all of them while NATS moves to other nodes, or soon after the event if NATS does not move. */
 export async function interrupt(scene: Scene): Promise<void> {
   const { hive, rng } = scene
   await untilMoving(scene)
@@ -99,7 +99,7 @@ async function loseMachines(scene: Scene): Promise<void> {
   await drainDead(scene, dead)
 }
 
-/** A node with a server is drained, and another one dies before or just after NATS has moved. */
+/** A node that runs a NATS server is drained, and another node dies before or just after NATS has moved. */
 async function loseMachineDuringMove(scene: Scene): Promise<void> {
   const { hive, rng } = scene
   const withServers = hive.members.filter(({ name }) => hive.servers.hosts.includes(name))
@@ -112,8 +112,8 @@ async function loseMachineDuringMove(scene: Scene): Promise<void> {
   destroy(scene, dead)
   await drainDead(scene, [dead])
 
-  // The old servers may have stored the drain in their last moment. The new ones then still wait for the dead machine,
-  // and the status tells the operator to run the command again
+  // The old NATS servers may have stored the drain just before they stopped. The new servers then still wait for the
+  // dead machine, and the status tells the operator to run the command again
   await hive.world.clock.sleep(30_000)
   const waitsForDead = (node: HiveNode): boolean =>
     node.membership.isApart && runsNats(hive.generationsOf(node).current, dead.membership.number)

@@ -18,7 +18,7 @@ import { Workload, type Outage } from '../workload.ts'
 import { downMsMax, events, interrupt, pick, waitFor, type EventName } from './events.ts'
 import { ManagedWorld, type ManagedOptions } from './managed-world.ts'
 
-/** What is left out is drawn from the seed. */
+/** Options that are left out are drawn from the seed. */
 export type ManagedPlan = Partial<ManagedOptions> &
   Readonly<{
     seed: number
@@ -32,12 +32,17 @@ export type ManagedPlan = Partial<ManagedOptions> &
 
 const drawnEvents = 3
 const settleMsMax = 240_000
-/** Longer than nodes need to notice a failure, so that the calm just after one is not taken for the recovery. */
+/**
+ * How long the hive must look healthy to count as recovered. It is longer than nodes need to notice a failure, so that
+ * the quiet just after a failure is not mistaken for recovery.
+ */
 const steadyMs = 2 * unresponsiveMs
-/** From the failure of a host to its page. Each crash adds the time for which all nodes may be down. */
+/**
+ * The time allowed from the failure of a host to its page. Each crash adds the time for which all nodes may be down.
+ */
 const pageMsMax = 60_000
 
-/** The same plan gives the same run. Never rejects: a simulation that cannot continue counts as a broken promise. */
+/** Runs a plan. The same plan gives the same run. Never rejects: a run that cannot continue counts as a violation. */
 export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
   const rng = seededRng(plan.seed)
   const hive = new ManagedWorld(rng.fork(), { shards: pick(rng, [1, 1, 2]), ...plan })
