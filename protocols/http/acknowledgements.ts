@@ -2,11 +2,11 @@
 //
 //   Acknowledged: new disks are ordered (alert 5ef77f1f8a3ecaa4, firing since 2026-01-02T03:04:05.000Z)
 //
-// The marker is in the comment because every version of Alertmanager and karma shows and keeps that, unlike
-// annotations. It does not begin with karma's `ACK!`, because kthxbye would then extend the silence past its time
-// limit.
+// The marker is in the comment because all versions of Alertmanager and of the dashboard karma show and keep comments,
+// but not annotations. It does not begin with karma's `ACK!`, because the tool kthxbye would then extend the silence
+// past its time limit.
 
-/** POST acknowledges the alert, and DELETE withdraws that. Relative to the Alertmanager's URL. */
+/** POST acknowledges the alert, and DELETE withdraws the acknowledgement. Relative to the Alertmanager's URL. */
 export const acknowledgementPath = (fingerprint: string): string => `api/promhive/alerts/${fingerprint}/acknowledgement`
 
 export type AcknowledgementRequest = Readonly<{

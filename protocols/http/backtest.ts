@@ -55,7 +55,7 @@ export type NotificationBacktest = Readonly<{
 export type BacktestReceiver = Readonly<{
   name: string
   /**
-   * `integration` is a text such as `slack[0]`. `resolved` counts those of the notifications that have no firing alert.
+   * `integration` is a text such as `slack[0]`. `resolved` counts the notifications that have no firing alert.
    */
   integrations: readonly Readonly<{ integration: string; notifications: number; resolved: number }>[]
 }>

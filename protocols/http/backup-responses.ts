@@ -11,15 +11,15 @@ export const stateFolders: readonly string[] = [
   'saved',
   'target-owners',
 ]
-/** Those that releases 0.3 and 0.4 ask for. They would take any other folder for a block. */
+/** The state folders that clients of releases 0.3 and 0.4 expect. They would mistake any other folder for a block. */
 export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
 /** See src/storage/shards/shared/origin-file.ts. */
 export const originFile = 'origin/server.json'
 /** See protocols/bus/blind-spot-records.ts. */
 export const blindSpotsFile = 'rule-state/blind-spots'
 /**
- * Sequences of delimited entries. Their readers keep the newest version of each entry, so the files of several nodes
- * are concatenated.
+ * Files that consist of length-delimited entries. Their readers keep the newest version of each entry, so the files of
+ * several nodes can be merged by concatenating them.
  */
 export const entryFiles: readonly string[] = [
   'alertmanager/alerts',
@@ -54,7 +54,8 @@ export type Backup = Readonly<{
   parts: readonly BackupPart[]
   skipped?: readonly Readonly<{ node: string; why: string }>[]
   /**
-   * Set if queries had warnings. `isComplete`: these only concern what a node that counts as dead may have written.
+   * Set if queries had warnings at the time of the backup. `isComplete` is true if no sample is known to be missing,
+   * because the warnings only concern what a node that counts as dead may have written.
    */
   gaps?: Readonly<{ warnings: readonly string[]; isComplete: boolean }> | undefined
 }>

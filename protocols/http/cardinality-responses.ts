@@ -31,9 +31,9 @@ export type MetricUse = Readonly<{
    * it.
    */
   isGenerated: boolean
-  /** Whether the list of unused metrics has it. */
+  /** Whether it is in the list of unused metrics. */
   isUnused: boolean
-  /** For how long all its reads are known. Time in which the server was stopped does not count. */
+  /** For how long reads of the metric have been tracked. Time in which the server was stopped does not count. */
   observedMs: number
   /** Whether an instant query would find it now. */
   isArriving: boolean
@@ -41,7 +41,7 @@ export type MetricUse = Readonly<{
   sentTo: readonly string[]
 }>
 
-/** `queriesSinceMs` is the present time less the shortest `observedMs`. */
+/** `queriesSinceMs` is the present time minus the shortest `observedMs`. */
 export type MetricUseData = Readonly<{ queriesSinceMs: number; metrics: readonly MetricUse[] }>
 
 /** A metric, or a whole histogram or summary. */
@@ -49,7 +49,7 @@ export type UnusedMetric = Readonly<{
   name: string
   /** The names of its series, such as `…_bucket`, `…_count` and `…_sum`. */
   names: readonly string[]
-  /** In a hive, those on this node. The bytes are estimated. */
+  /** In a hive, only the series on this node are counted. `bytes` is an estimate. */
   series: number
   bytes: number
   /** The observed time in which nobody has read it. */

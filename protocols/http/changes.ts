@@ -28,7 +28,7 @@ export type SeriesChange = Readonly<{
   values: readonly (number | null)[]
   /** With `group=true`, if the series has replaced another, as a new version does: the earlier values of its labels. */
   replaced?: Readonly<Record<string, string>>
-  /** The series is of Promhive, a Prometheus or an Alertmanager, and therefore ranks after the others. */
+  /** Whether the series describes Promhive, a Prometheus or an Alertmanager. Such series rank after the others. */
   isOfMonitoring?: boolean
   /** With `group=true`, if the entry stands for several series: their number, and the labels that all of them have. */
   group?: Readonly<{ series: number; labels: Readonly<Record<string, string>> }>
@@ -86,7 +86,7 @@ function replacementText(replaced: Readonly<Record<string, string>>, metric: Ser
   return `the label ${name} changed from ${JSON.stringify(replaced[name])} to ${JSON.stringify(metric[name] ?? '')}`
 }
 
-/** @param points those of the range, of which there is at least one. */
+/** @param points the values within the range; at least one. */
 function movementText(
   before: number,
   points: readonly Readonly<{ level: number; timeMs: number }>[],

@@ -13,9 +13,12 @@ export type LocalTargetStatus = Readonly<{
 export type AssignedTarget = Readonly<{
   job: string
   instance: string
-  /** It stays on its machine if the new one does not have it (`not-configured`), or if it is `labelled` with a node. */
+  /**
+   * The target stays with its old node if the new node's configuration lacks it (`not-configured`), or if it has a
+   * label that names a node (`labelled`).
+   */
   outcome: 'assigned' | 'not-configured' | 'labelled'
-  /** The node whose machine it means now. */
+  /** The node to whose machine the target now refers. */
   node: string
 }>
 
@@ -45,15 +48,15 @@ export type ClusterNodeStatus = Readonly<{
   /** The addresses of receivers and Alertmanagers to which the node cannot connect, if any. */
   missingReceivers?: readonly string[]
   /**
-   * Like `missingReceivers`, which has only those that depend on the machine, but of all receivers. Absent until the
-   * node has tested all: for `ok-to-stop` or `drain`, or after a failed delivery.
+   * Like `missingReceivers`, but covers all receivers, not only those whose address depends on the machine. Absent
+   * until the node has tested all of them, which it does for `ok-to-stop` or `drain`, and after a failed delivery.
    */
   unreachableReceivers?: readonly string[]
   /** The integrations to which the node's last delivery has failed, within the last day, if any. */
   failingReceivers?: readonly FailingReceiver[]
   /** The number of targets that no other member knows, if any. */
   soleTargets?: number
-  /** The targets on loopback that mean the node's machine, as far as the responding node knows them. */
+  /** The loopback targets that refer to the node's machine, as far as the responding node knows them. */
   localTargets?: readonly LocalTargetStatus[]
   /** The number of shards whose queries the node answers, and of shards that it is copying. */
   shards: number

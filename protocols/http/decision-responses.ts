@@ -18,7 +18,7 @@ export type DecisionsResponse = Readonly<{
   groups: readonly Readonly<{
     group: string
     receiver: string | null
-    /** Null if the group no longer exists, because all its alerts were resolved. */
+    /** The time of the next flush. Null if the group no longer exists, because all its alerts were resolved. */
     nextLookAt: string | null
     decisions: readonly DecisionResponse[]
   }>[]

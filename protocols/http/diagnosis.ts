@@ -10,6 +10,6 @@ export type QueryDiagnosis = Readonly<{
    */
   cause: 'selector' | 'range' | 'join' | 'filter'
   message: string
-  /** Of a selector whose series have ended. */
+  /** The time of the last sample, if the series of a selector have ended. */
   lastSampleMs?: number
 }>

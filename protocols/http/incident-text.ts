@@ -116,7 +116,7 @@ export function eventText(event: IncidentEvent, hasFired: boolean, format: Forma
   }
 }
 
-/** @param url of the incident's page. */
+/** @param url the address of the incident's page. */
 export function markdownOf(incident: Incident, format: Format, url: string, surroundings?: Surroundings): string {
   const { labels, annotations, rule, value, firedMs, endMs, failedReceivers, timeline } = incident
   const { related = [], elsewhere = [], notes = [] } = surroundings ?? {}

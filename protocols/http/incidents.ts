@@ -54,7 +54,7 @@ export type ListedIncident = Readonly<{
   labels: LabelSet
   /** What external labels and alert relabelling have added or changed for the embedded Alertmanager. */
   addedLabels: LabelSet
-  /** From when it fired; until then, from when it became pending. Long texts are shortened. */
+  /** As they were when the alert fired, or when it became pending if it has not fired. Long texts are shortened. */
   annotations: LabelSet
   startMs: number
   /** Null if it has only been pending. */
@@ -67,7 +67,7 @@ export type ListedIncident = Readonly<{
   /** The receivers that were notified while it fired, and the number of these notifications in its timeline. */
   receivers: readonly string[]
   notifications: number
-  /** The receivers for which all notifications that it fires have failed. Missing if there are none. */
+  /** The receivers for which every notification about the firing alert has failed. Missing if there are none. */
   failedReceivers?: readonly string[]
   /** Who acknowledged it last; null if nobody did. */
   acknowledgedBy: string | null
@@ -105,8 +105,8 @@ export type Incident = ListedIncident &
 export type IncidentDeployment = Readonly<{ atMs: number; text: string; isRelated: boolean }>
 
 /**
- * Delivered notifications, also of resolutions. One about several alerts counts once. Unless it is complete, there were
- * more.
+ * The number of delivered notifications, including those about resolved alerts. A notification about several alerts
+ * counts once. If `isComplete` is false, the real number is higher.
  */
 export type NotificationCount = Readonly<{ count: number; lastMs: number | null; isComplete: boolean }>
 
@@ -142,7 +142,7 @@ export type IncidentEvent = Readonly<{ atMs: number }> &
     | Readonly<{ kind: 'unsilenced'; silenceId: string }>
     /** `by` has the labels of the inhibiting alert; a tenant gets none of another tenant's. */
     | Readonly<{ kind: 'inhibited'; by: LabelSet }>
-    /** By these time intervals of its route. */
+    /** The alert was muted by these time intervals of its route. */
     | Readonly<{ kind: 'muted'; intervals: readonly string[] }>
   )
 
@@ -153,14 +153,14 @@ export const nightHours = [22, 7] as const
 
 export type IncidentCounts = Readonly<{
   incidents: number
-  /** Those of which a receiver was notified. */
+  /** The incidents about which a receiver was notified. */
   paged: number
-  /** Those with `failedReceivers`. */
+  /** The incidents with `failedReceivers`. */
   undelivered?: number
-  /** Those that began to fire at night, and those of them that paged. */
+  /** The incidents that began to fire at night. `pagedAtNight` counts those among them that paged. */
   atNight: number
   pagedAtNight: number
-  /** Those that have ended and were short, and those of them that paged. */
+  /** The incidents that have ended and were short. `pagedShort` counts those among them that paged. */
   short: number
   pagedShort: number
   /** The sum of the times for which they fired. */

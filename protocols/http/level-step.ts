@@ -1,4 +1,5 @@
-// Finds a step in the levels of a series, so that a sentence can name the new level instead of an average of both.
+// Finds a step change in the values (`levels`) of a series, so that its description can name the new level instead of
+// an average of the old and the new one. `first` and `last` are indexes in `levels`.
 //
 //                 ┌──────────┐
 //   before ───────┘          └───   `last` is the last level of the step. It may also be the last of the range
@@ -10,7 +11,7 @@ export type LevelStep = Readonly<{ level: number; first: number; last: number }>
 const tolerance = 0.25
 const steadyShareMin = 0.8
 
-/** Null if the levels are no step, such as a ramp, a spike or noise. */
+/** Null if the levels do not form a step, but for example a ramp, a spike or noise. */
 export function levelStepOf(levels: readonly number[], before: number): LevelStep | null {
   const height = farthestFrom(before, levels) - before
   const isPastHalf = (level: number): boolean => (level - before) / height >= 0.5

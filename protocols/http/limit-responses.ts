@@ -12,7 +12,8 @@ export type LimitsResponse = Readonly<{
     headUsedBytes: number
   }> | null
   /**
-   * The memory of queries: its limit, with what they may borrow from the head, and its use; then numbers of queries.
+   * The memory for queries. `limitBytes` includes what they may borrow from the head, and `reservedBytes` is in use.
+   * The other fields count the queries that are waiting for memory now, that have waited, and that were refused.
    */
   queries: Readonly<{ limitBytes: number; reservedBytes: number; waiting: number; waits: number; refusals: number }>
   /** The series in memory, including ended ones, at the moment at which `limits` were counted. */

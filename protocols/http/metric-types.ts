@@ -1,5 +1,5 @@
-// Finds the metrics and their types in the responses for names and metadata. A declared type counts; only without one
-// does the name decide.
+// Finds the metrics and their types in the responses for names and metadata. A declared type takes precedence.
+// Without one, the type is guessed from the name.
 
 const types = ['counter', 'gauge', 'histogram', 'summary'] as const
 type MetricType = (typeof types)[number] | 'unknown'

@@ -1,11 +1,11 @@
 // The pages of the web application, a line for each.
-// Its name is the last part of the address, and the name of the file in src/web/ui/pages/ that shows it.
+// A page's key is the last part of its address, and the name of the file in src/web/ui/pages/ that shows it.
 
 export type Page = Readonly<{
   title: string
   /**
-   * The heading below which the navigation has a link to the page; '' for none. Without a group, the page has no link
-   * there.
+   * The heading under which the navigation links to the page; '' for a link without a heading. If this is absent, the
+   * navigation has no link to the page.
    */
   group?: '' | 'Metrics' | 'Alerting' | 'Scraping' | 'Server'
   /** The page whose link is highlighted while this one is open. */

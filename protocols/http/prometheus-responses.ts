@@ -49,9 +49,9 @@ export type TargetsData = Readonly<{
   droppedTargetCounts: Readonly<Record<string, number>> | null
 }>
 export type ActiveTargetData = TargetsData['activeTargets'][number]
-/** An extension of Promhive: counts, reasons, and a number of targets that people can read. */
+/** An extension of Promhive: counts of targets, the reasons of failures, and a limited number of the targets. */
 export type TargetsOverview = Readonly<{
-  /** Include all targets, also those that the parameter `health` excludes. */
+  /** The counts cover all targets, also those that the parameter `health` excludes. */
   counts: Readonly<Record<'up' | 'down' | 'unknown', number>>
   reasons: readonly Readonly<{ reason: string; count: number }>[]
   /** Pools with the most failures come first. */

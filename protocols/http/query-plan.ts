@@ -42,7 +42,7 @@ export type QueryPlan = Readonly<{
    * Rounds of requests to these workers; 0 if a single worker has evaluated the whole query, so that nothing has moved.
    */
   stages: number
-  /** Of all stages, including the requests themselves and results that were discarded. */
+  /** The total of all stages, including the requests themselves and results that were discarded. */
   bytesToShards: number
   bytesToCoordinator: number
   /** Only for a range query, unless reuse is turned off. */

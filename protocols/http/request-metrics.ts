@@ -8,6 +8,6 @@ export const durationSuffix =
 export const failures = '5..|Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss'
 export const failureWords = '(?i).*(error|fail).*'
 
-/** The requests that a program serves come before those that it sends. 0: it serves them by HTTP or gRPC. */
+/** A sort key for metric names: 0 for requests that a program serves, 2 for those that it sends, 1 if it is unclear. */
 export const requestRank = (name: string): number =>
   /client|upstream|outgoing/.test(name) ? 2 : /http|grpc|server/.test(name) ? 0 : 1

@@ -1,8 +1,9 @@
-// What retention rules do to the disk of one server or node: those of its file, or others that a user tries.
+// A preview of what retention rules remove from the disk of one server or node. The rules are either those of its
+// file, or others that a user is trying out.
 
 export type RuleRemoval = Readonly<{
   atMs: number
-  /** The samples before this time go. */
+  /** The samples before this time are removed. */
   untilMs: number
   series: number
   bytes: number
@@ -14,12 +15,12 @@ export type RulePreview = Readonly<{
   match: string | null
   /** Null without a limit. */
   timeMs: number | null
-  /** The most that were stored for one time. */
+  /** The largest number of series that were stored for any one time. */
   series: number
   bytes: number
   oldestMs: number | null
-  /** What its blocks will take at the present growth; null if they grow without a limit. */
+  /** The space that its blocks will take at the present growth; null if they grow without a limit. */
   neededBytes: number | null
-  /** What goes first; null if nothing will, or while the rules are held. */
+  /** The next removal; null if there will be none, or while the rules are held. */
   next: RuleRemoval | null
 }>

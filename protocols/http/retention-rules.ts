@@ -39,16 +39,19 @@ export type RetentionRulesStatus = Readonly<{
   /** The rules whose delay has passed; none before the first delay ends. */
   inForce: readonly RetentionRuleData[]
   /**
-   * The rules of the file, if they differ. Until `untilMs`, a sample goes only if both sets would remove it. The end
-   * moves while the server is stopped, and while the delay pauses.
+   * The rules of the file, if they differ. Until `untilMs`, a sample is removed only if both sets would remove it.
+   * `untilMs` is postponed while the server is stopped, and while the delay is paused.
    */
   waiting: Readonly<{ rules: readonly RetentionRuleData[]; untilMs: number }> | null
-  /** Those that are old enough for a rule. The first ends soonest. */
+  /** Added samples that are old enough for a rule to remove them. Sorted by `untilMs`. */
   arrivals: readonly RetentionArrival[]
   /** True while the file differs from the loaded rules, or the members of a hive have different ones. */
   isDelayPaused: boolean
   holds: readonly RetentionHold[]
-  /** About rules that match nothing, are hidden by an earlier one, or are shorter than a window that a rule reads. */
+  /**
+   * Warnings about retention rules that match nothing, are hidden by an earlier one, or are shorter than a window that
+   * an alerting or recording rule reads.
+   */
   warnings: readonly string[]
   /** Blocks that may have series whose time has passed, including those that are held. */
   pendingBlocks: number

@@ -8,7 +8,7 @@ export type SavedRoutesParts = Readonly<{
 }>
 
 export type SavedRoutesData = Readonly<{
-  /** Those of the requested version, by default the current one; null if there is none. */
+  /** The content of the requested version, by default the current one; null if there is none. */
   parts: SavedRoutesParts | null
   /** The current version; '' if nothing is saved. */
   version: string

@@ -42,7 +42,7 @@ export type ScheduleRequest = Recurrence &
 
 export type WindowTimes = Readonly<{ startsAt: string; endsAt: string }>
 
-/** Absent if there are none. A change that the disk could not save has one. */
+/** `warnings` is absent if there are none. A change that could not be saved to disk causes a warning. */
 export type ScheduleWarnings = Readonly<{ warnings?: readonly string[] }>
 
 export type WindowResponse = WindowTimes &
@@ -77,7 +77,7 @@ export type SkipRequest = Readonly<{
   startsAt?: string
 }>
 
-/** The skipped window. `alsoSkipped` has the further ones of a day. */
+/** The skipped window. If a whole day was skipped, `alsoSkipped` has its other windows. */
 export type SkipResponse = WindowResponse & ScheduleWarnings & Readonly<{ alsoSkipped?: readonly WindowResponse[] }>
 
 /** Whether `startsAt` of a `SkipRequest` is a day. */

@@ -6,7 +6,7 @@ export type SpaceKind = 'blocks' | 'denseBlocks' | 'head' | 'log' | 'snapshots' 
 
 export type StorageData = Readonly<{
   nowMs: number
-  /** If so, all figures are those of the node that responds. */
+  /** In a hive, all figures are those of the node that responds. */
   isInHive: boolean
   hasBucket: boolean
   /** The file system of the data directory, as `df` gives it; null if it reports no size. */
@@ -50,13 +50,13 @@ export type StorageForecast = Readonly<{
   bytesPerSample: number
   /** What the data directory will take with all samples of the retention time; null without such a time. */
   neededBytes: number | null
-  /** What it can take, within the size limit and without the disk's reserve; null if nothing limits it. */
+  /** The space that the data directory may take, given the size limit and the disk's reserve; null without a limit. */
   roomBytes: number | null
   /** The limit that is reached first. `disk` means that the disk fills up. */
   limit: 'time' | 'size' | 'disk' | 'none'
   /**
-   * The retention time that fits into `roomBytes`. With the limit `size`, the history that is always kept: blocks are
-   * removed whole, so it swings between this and `keepsMsMax`.
+   * The retention time that fits into `roomBytes`. With the limit `size`, the least history that is kept: blocks are
+   * removed whole, so the stored history varies between this and `keepsMsMax`.
    */
   fitsMs: number | null
   keepsMsMax: number | null
@@ -103,13 +103,13 @@ export type StorageContentsData = Readonly<{
 /** What retention rules would do. */
 export type RetentionPreviewData = Readonly<{
   nowMs: number
-  /** Each names its line. With problems, there are no rules and no forecast. */
+  /** Errors in the rules, each with its line number. With problems, there are no rules and no forecast. */
   problems: readonly string[]
   warnings: readonly string[]
   /** The general retention that the figures assume: the server's, unless a rule needs a longer one. 0 for none. */
   generalMs: number
   rules: readonly RulePreview[]
-  /** With these rules, and with the server's own. */
+  /** The forecast with these rules. `presentForecast` is the one with the server's own rules. */
   forecast: StorageForecast | null
   presentForecast: StorageForecast | null
 }>

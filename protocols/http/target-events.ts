@@ -14,7 +14,7 @@ export type RawSeries = Readonly<{ metric: LabelSet; values?: readonly Point[] }
 export type NearbyEvent = Readonly<{
   atMs: number
   text: string
-  /** Of the target or alert. */
+  /** The labels of the target or alert. */
   labels: LabelSet
   level: 'bad' | 'good' | 'off'
   /** Selects the icon. */
@@ -160,7 +160,7 @@ function eventsOf(target: Target, all: readonly Target[]): NearbyEvent[] {
   ]
 }
 
-/** For each `*_build_info` metric, the version at each scrape. Several at once, as of plug-ins, become one text. */
+/** For each `*_build_info` metric, the version at each scrape. Several versions, such as of plug-ins, are joined. */
 function versionsOf(series: readonly RawSeries[]): Target['versions'] {
   const withVersion = series.filter(
     ({ metric }) => metric['__name__']?.endsWith('_build_info') === true && 'version' in metric,

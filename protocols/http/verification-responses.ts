@@ -7,7 +7,7 @@ export type NodeVerification = Readonly<{
   error: string
   /** The number of ranges that it has found damaged or incomplete, including those that were known before. */
   found: number
-  /** Descriptions of those that it has accepted, and of those that remain. */
+  /** Descriptions of the ranges that it has accepted as lost. `losses` describes those that remain. */
   accepted: readonly string[]
   losses: readonly string[]
 }>

@@ -47,8 +47,8 @@ export type VariableData = Readonly<{
   /** The literal value of *All*; '' stands for all options. */
   allValue: string
   /**
-   * The selection when the file was saved. For `filters`: each filter as `label|operator|value`, the format of
-   * addresses.
+   * The selection when the file was saved. For `filters`: each filter as `label|operator|value`, the format used in
+   * URLs.
    */
   current: readonly string[]
   /** For `filters`: the labels that are suggested first. */
@@ -229,7 +229,7 @@ export type PanelOptions = Readonly<{
   /** The file asks for one histogram of all series. */
   combinesSeries?: boolean
   stacking?: string
-  /** The heat map counts values itself instead of displaying buckets of the result. */
+  /** The heat map sorts the values into buckets itself, instead of displaying buckets of the result. */
   countsItself?: boolean
   yUnit?: string
   cellUnit?: string
@@ -318,7 +318,7 @@ export type AnnotationData = Readonly<{
   panels: Readonly<{ ids: readonly number[]; isExcluded: boolean }> | null
 }>
 
-/** `zone` '': that of the viewer. `weekStart` counts from Sunday, and `fiscalMonth` from January, both from 0. */
+/** `zone` is '' for the viewer's time zone. `weekStart` is 0 for Sunday, and `fiscalMonth` is 0 for January. */
 export type CalendarData = Readonly<{ zone: string; weekStart: number; fiscalMonth: number }>
 
 export type DashboardData = Readonly<{

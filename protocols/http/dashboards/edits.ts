@@ -14,12 +14,12 @@ export type VariableType = (typeof variableTypes)[number]
 
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
-/** Kinds, units, reducers and colours have Grafana's names. Null lets the values decide. */
+/** Kinds, units, reducers and colours have Grafana's names. Null selects the automatic setting. */
 export type PanelChange = Optional<{
   title: string
   description: string
   type: string
-  /** Of a text panel. */
+  /** The content of a text panel. */
   content: string
   unit: string
   decimals: number | null
@@ -54,7 +54,7 @@ export type DashboardSettings = Optional<{
 /** A copy of a panel for each value of a variable; '' for a single panel. The direction is `h` or `v`. */
 export type RepeatChange = Optional<{ variable: string; direction: string; maxPerRow: number }>
 
-/** The rows of DashboardData count from 1; 0 is above the first. */
+/** `row` counts the rows of DashboardData from 1; 0 is the area above the first row. */
 export type RowPlace = Readonly<{ row: number; place: Place }>
 
 /** `path` is that of a panel in DashboardData. Members that are missing stay as they are. */
@@ -74,7 +74,7 @@ export type DashboardEdit = Readonly<
   | { kind: 'query'; path: string; index: number; expr?: string | undefined; legend?: string | undefined }
   | { kind: 'removeQuery'; path: string; index: number }
   | { kind: 'json'; path: string; json: string }
-  /** The line counts from the top of the panel's row. */
+  /** The `y` of `place` counts from the top of the panel's row. */
   | { kind: 'place'; path: string; place: Place }
   /** Moves a panel into another row. */
   | ({ kind: 'move'; path: string } & RowPlace)
@@ -108,7 +108,7 @@ export type EditedPanel = Readonly<{
   type: string
   /** The kind in the file, such as `graph`, if most settings need the panel to be converted first; else ''. */
   oldType: string
-  /** Also those that are empty, or for other data sources. */
+  /** All queries, including empty ones and those for other data sources. */
   queries: readonly Readonly<{ ref: string; expr: string; legend: string }>[]
   json: string
 }>

@@ -28,7 +28,7 @@ export function compacted<T extends Readonly<{ place: Place }>>(panels: readonly
 /**
  * Gives one panel a new place, and makes room for it. It changes places with another panel when it reaches that panel's
  * top.
- * @param wanted its line counts like those of `compacted`.
+ * @param wanted the new place. Its `y` refers to the layout that `compacted` returns.
  */
 export function rearranged<T extends Readonly<{ place: Place }>>(
   panels: readonly T[],
@@ -44,7 +44,7 @@ export function rearranged<T extends Readonly<{ place: Place }>>(
   )
 }
 
-/** Adds a panel, above those that begin at its line. That line counts like those of `compacted`. */
+/** Adds a panel above the panels that have the same `y`, which refers to the layout that `compacted` returns. */
 export function inserted<T extends Readonly<{ place: Place }>>(panels: readonly T[], added: T): readonly T[] {
   const [x, y, width, height] = added.place
   return compacted([...compacted(panels), { ...added, place: [x, y - 0.5, width, height] }])
