@@ -80,7 +80,7 @@ const accessConfig = struct('access.Config', {
 
 /**
  * Parses the text of an access file and finds all its problems at once. `config` is null if there are any.
- * @param replicaLabels those of the server's flags.
+ * @param replicaLabels the replica labels from the server's flags, which must not be used as `scope_label`.
  */
 export function parseAccessConfig(source: string, path: string, replicaLabels: readonly string[] = []) {
   const tree = parseYaml(source, path)
@@ -117,7 +117,7 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabe
       `${quote(config.scope_label)} is a replica label, so the series of all tenants would be merged`,
     )
   }
-  // An empty file is usually one that an editor is just writing.
+  // `grants` is required so that an empty file is invalid: usually an editor is in the middle of writing it.
   if (!reader.hasKey(config, 'grants'))
     reader.problemIn(config, null, 'grants is missing; `grants: []` denies everything')
   if (config.proxy !== null && !reader.hasKey(config.proxy, 'from')) {
@@ -151,7 +151,7 @@ function subnetOf(value: string): Readonly<{ address: string; prefixBits: number
   const [, address, bits] = /^([0-9a-f.:]+)(?:\/(\d{1,3}))?$/i.exec(value) ?? []
   if (address === undefined) return null
   const isV6 = address.includes(':')
-  // URLs accept abbreviations such as 10.1, which their parser expands.
+  // The URL parser expands abbreviations such as 10.1. Comparing its result with the input rejects them.
   const isValid = isV6
     ? URL.canParse(`http://[${address}]`)
     : /^[\d.]+\d$/.test(address) && URL.parse(`http://${address}`)?.hostname === address

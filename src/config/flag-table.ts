@@ -7,8 +7,8 @@ type Table = Readonly<Record<string, Flag<FlagKind>>>
 type Named<T extends Table> = { [N in keyof T & string]: T[N] & Readonly<{ name: N }> }[keyof T & string]
 
 /**
- * Makes flags from their help. Before it there may be the default, as on the command line, or an object with other
- * details.
+ * Returns the function that declares flags of a kind. That function takes the help text, optionally preceded by the
+ * default (written as on the command line) or by an object with other details.
  */
 const flagOf =
   <K extends FlagKind>(kind: K) =>

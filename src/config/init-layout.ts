@@ -1,4 +1,4 @@
-// The files of `promhive init` and `promhive add` that a server in a hive has to know.
+// Names of the files and directories that `promhive init` and `promhive add` create, and a server in a hive also uses.
 
 export const serviceDirectory = '/etc/promhive'
 export const serviceSecretFile = `${serviceDirectory}/cluster.secret`
@@ -10,7 +10,7 @@ export const targetDirectories = { machines: 'targets/machines', sites: 'targets
 
 /** A node writes its name to this file in each target directory, once it shares the directory with its hive. */
 export const sharedMarker = '.shared'
-/** Beside `sharedMarker`: the node's former names, one on each line, which older target files still have. */
+/** A file beside `sharedMarker` with the node's former names, one on each line. Older target files still use them. */
 export const formerNamesMarker = '.former-names'
 /** In a shared directory, `promhive remove` appends this to the name of a file. */
 export const removedSuffix = '.removed'

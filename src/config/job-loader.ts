@@ -1,6 +1,6 @@
-// Collects the jobs of prometheus.yml and of its scrape_config_files, for one load. It takes over those of the previous
-// load that have the same text in the same file. That is right only if the `global` section and the environment
-// variables are the same too, which the caller must check.
+// Collects the scrape jobs of prometheus.yml and of its scrape_config_files, for one load. To make reloads fast, a job
+// that had the same text in the same file at the previous load is reused instead of parsed. This is only correct if the
+// `global` section and the environment variables are unchanged too, which the caller must check.
 import { freezeDeep } from '../core/base/freeze.ts'
 import type { Secret } from '../core/base/secret.ts'
 import type { Steps } from '../core/base/steps.ts'
@@ -11,9 +11,16 @@ import { parseYamlSteps, type YamlTree } from '../core/yaml/tree.ts'
 import type { GlobalDefaults } from './global-config.ts'
 import { finishScrapeConfig, scrapeConfig, type ScrapeJob, type ScrapeValue } from './scrape-config.ts'
 
-/** `yaml` has the defaults and no secrets. It is an item of a list for a job of the main file, and otherwise a map. */
+/**
+ * `yaml` is the job printed with its defaults and without secrets: as a list item for a job of the main file, and as a
+ * map for a job of scrape_config_files.
+ */
 export type LoadedJob = Readonly<{ job: ScrapeJob; yaml: string }>
-/** `byText` holds only what the configuration has anyway, and a digest for each job. */
+/**
+ * What a load leaves for the next one. `global` and `variables` are the inputs that must be unchanged for reuse.
+ * `byText` has the jobs by their file and the digest of their text. It takes little extra memory, because the
+ * configuration holds the same jobs.
+ */
 export type KnownJobs = Readonly<{
   global: GlobalDefaults['value']
   variables: Secret
@@ -26,17 +33,17 @@ const keyOf = (file: string, digest: string): string => `${digest}${file}`
 
 export class JobLoader {
   readonly byText = new Map<string, LoadedJob>()
-  /** Whether a job was left out of a tree. Problems then have wrong positions. */
+  /** Whether `parse` has skipped a known job. If so, the line numbers of problems are wrong. */
   hasReused = false
   readonly #before: KnownJobs['byText']
-  /** The file of each job's name, as messages call it. */
+  /** For each job name, the file that defines it, in the wording of the message about duplicate names. */
   readonly #files = new Map<string, string>()
 
   constructor(before: KnownJobs['byText'] = new Map()) {
     this.#before = before
   }
 
-  /** Parses a file without the jobs that are known. */
+  /** Parses a file. The resulting tree lacks the jobs that are known from the previous load. */
   parse(text: string, file: string): Steps<YamlTree> {
     const has = (digest: string): boolean => {
       const isKnown = this.#before.has(keyOf(file, digest))
@@ -46,7 +53,10 @@ export class JobLoader {
     return parseYamlSteps(text, file, 2, { key: 'scrape_configs', has })
   }
 
-  /** All jobs of a file in their order. @param written those in the tree from `parse`. */
+  /**
+   * Returns all jobs of a file in their order, both reused and new ones.
+   * @param written the new jobs, read from the tree that `parse` returned.
+   */
   *finish(written: readonly ScrapeValue[], global: GlobalDefaults, reader: Reader, kind: FileKind): Steps<LoadedJob[]> {
     const keys = reader.tree.itemDigests.map((digest) => keyOf(reader.file, digest))
     const parsed = written.values()

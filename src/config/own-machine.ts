@@ -8,7 +8,10 @@ import { labelValue, withLabel } from '../core/model/labels.ts'
 import { isLoopbackUrl } from '../core/model/net/url.ts'
 import type { TargetGroup } from '../core/model/target-group.ts'
 
-/** Other exporters of the first machine, such as that of a database, need not run on every node. */
+/**
+ * The jobs whose targets get the node's name. Other exporters of the first machine, such as a database's, need not run
+ * on every node.
+ */
 export const jobsOfEveryNode: readonly string[] = ['promhive', 'alertmanager', 'node']
 
 /** The machine in the label `instance` of a group with one loopback target. */
@@ -23,7 +26,7 @@ export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
   const [firstMachine, ...others] = sections.flatMap((one) =>
     one.kind === 'static' ? one.groups.flatMap((group) => machineOf(group) ?? []) : [],
   )
-  // With several machines in the file, the operator has named each one
+  // If the job lists several machines, the user has named each one explicitly, and these names are kept
   if (firstMachine === undefined || firstMachine === nodeName || others.length > 0) return loaded
 
   const renamed = (group: TargetGroup): TargetGroup => {

@@ -75,11 +75,11 @@ export type PrometheusConfig = Readonly<{
   storage: StorageOptions
   tracing: TracingOptions | null
   otlp: OtlpOptions
-  /** Selectors for the labels of blind spots, and for their `kind`. */
+  /** The selectors of `blind_spots.exempt`. They match the labels of a blind spot, and its `kind`. */
   blindSpotExemptions: readonly (readonly Matcher[])[]
   /** The configuration with defaults, and with secrets as `<secret>`, for /api/v1/status/config. */
   yaml: string
-  /** The same for each job of scrape_config_files, which `yaml` does not contain, by name. */
+  /** The jobs of scrape_config_files, which `yaml` does not contain, printed in the same way. By job name. */
   includedJobYaml: ReadonlyMap<string, string>
   /** All files that were read, for the checksum of --config.auto-reload. */
   files: readonly string[]
@@ -114,13 +114,14 @@ export function loadConfig(path: string, options: LoadOptions): LoadResult {
   return finishSteps(loadConfigSteps(path, options))
 }
 
-/** @param before the jobs of an earlier load with the same options. Those that are unchanged stay the same objects. */
+/** @param before the jobs of an earlier load with the same options. Unchanged jobs stay the same objects. */
 export function* loadConfigSteps(path: string, options: LoadOptions, before?: KnownJobs): Steps<LoadResult> {
   const problems: ConfigProblem[] = []
   const text = readText(path, options, problems)
   if (text === null) return { config: null, problems }
 
-  // The same text gives other jobs with other variables, as after a start with those of --config.fallback-path
+  // Jobs are only reused if the environment variables are unchanged. The variables can differ within one process: a
+  // start from the copy in --config.fallback-path may use the values that were saved with it
   const hasSameVariables = sameValue(before?.variables, insertedValues(text, options))
   const jobs = new JobLoader(hasSameVariables ? before?.byText : undefined)
   const result = yield* parseConfigSteps(text, path, options, jobs)
@@ -253,7 +254,7 @@ function* printConfig(value: PrometheusValue, jobs: readonly LoadedJob[]): Steps
   for (const name of Object.keys(prometheusConfig.fields)) {
     const section = sections.get(name)
     if (section !== undefined) text += yield* printYamlSteps(new DumpMap([[name, section]]))
-    // Unlike `join`, adding does not copy the texts of the jobs until the result is read
+    // Unlike `join`, string concatenation does not copy the texts of the jobs until the result is read
     else if (name === 'scrape_configs' && jobs.length > 0)
       text = jobs.reduce((sum, { yaml }) => sum + yaml, `${text}${name}:\n`)
   }

@@ -1,4 +1,4 @@
-// The sections of a prometheus.yml, each of which has its own table.
+// The schema of prometheus.yml as a whole. The schemas of its sections are in the imported files.
 import { remoteReadList, remoteWriteList } from './remote-config.ts'
 import { storageConfig, tracingConfig, otlpConfig } from './storage-config.ts'
 import { globalConfig, runtimeConfig } from './global-config.ts'

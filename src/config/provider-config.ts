@@ -1,5 +1,5 @@
-// The sections `oidc` and `jwt` of the access file: the providers whose word about a caller's name and groups is
-// trusted.
+// The sections `oidc` and `jwt` of the access file: the identity providers that are trusted to state a caller's name
+// and groups.
 import { quote } from '../core/model/labels.ts'
 import { checkHttpClient, httpClientFields } from '../core/schema/http-client.ts'
 import {
@@ -30,7 +30,7 @@ export type ClaimsConfig = FieldsValue<typeof claimFields>
 export const clientAuthMethods = ['client_secret_post', 'client_secret_basic'] as const
 export type ClientAuthMethod = (typeof clientAuthMethods)[number]
 
-/** The keys for the connections to a provider. A redirect could lead to a server without TLS. */
+/** HTTP client settings for a provider. Redirects are off by default: one could lead to a server without TLS. */
 const connectionFields = httpClientFields({ followRedirects: false, enableHttp2: true })
 
 export const oidcConfig = struct(
@@ -83,7 +83,7 @@ function demand<V>(value: V, keys: readonly (keyof V & string)[], report: Report
   for (const key of keys) if (value[key] === '') report(null, `${key} is missing`)
 }
 
-/** Without TLS, anybody on the network could sign in under any name. */
+/** Requires https, except on loopback: without TLS, anybody on the network could sign in under any name. */
 export function providerUrlProblem(value: string): string | null {
   const url = URL.parse(value)
   if (url !== null && url.username + url.password !== '') return 'the issuer must not contain a user or a password'

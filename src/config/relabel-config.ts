@@ -10,8 +10,8 @@ import { FlowList } from '../core/schema/dump.ts'
 import { alwaysPrinted, field, isValidName, list, nullableList, struct, text, uint64 } from '../core/schema/schema.ts'
 import type { Reader, Report, Schema, ValueOf } from '../core/schema/schema.ts'
 
-/** Null if the key is missing: some actions forbid the key even with its default value. */
 const regexText = text({ check: (source) => regexProblem(source, { anchored: true, isTrusted: true }) })
+/** The value is null if the key is missing: some actions forbid the key even with its default value. */
 const regex: Schema<string | null> = {
   read: (node, reader, path) => (isNull(node) ? '' : regexText.read(node, reader, path)),
   zero: () => null,

@@ -75,8 +75,8 @@ export type RuleChecks = Readonly<{
   /** Also accepts a PrometheusRule of prometheus-operator. */
   acceptsResource?: boolean
   /**
-   * Labels that the results get in any case. Another fixed value for one of them is a problem, because it would have no
-   * effect.
+   * The labels of the tenant that owns the rules, which all their results get. A rule that sets one of these labels to
+   * another fixed value is reported, because that value would have no effect.
    */
   owner?: Labels
 }>
@@ -84,7 +84,7 @@ export type RuleChecks = Readonly<{
 export type RuleFilesResult = Readonly<{
   groups: readonly RuleGroup[]
   problems: readonly ConfigProblem[]
-  /** About further YAML documents in a file, which are ignored. */
+  /** Warnings about further YAML documents in a file (ignored), and about environment variables (not replaced). */
   warnings: readonly string[]
   /** All files that were read. */
   files: readonly string[]

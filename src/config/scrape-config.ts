@@ -1,4 +1,4 @@
-// An entry of `scrape_configs`: its table, the settings that it inherits from `global`, and the conversion to options
+// An entry of `scrape_configs`: its schema, the settings that it inherits from `global`, and the conversion to options
 // of a scrape job.
 // Source: prometheus config.ScrapeConfig.
 import type { DiscoveryConfig } from '../ingest/discovery/open.ts'

@@ -1,4 +1,5 @@
-// The file of --storage.limits.file.
+// Parses the file of --storage.limits.file: limits on the number of series, in total and for each value of a label, and
+// limits on the rules and queries of tenants.
 import { utf8Bytes } from '../core/base/bytes.ts'
 import { limits } from '../core/base/limits.ts'
 import { quote } from '../core/model/labels.ts'
@@ -39,7 +40,10 @@ const seriesCount: Schema<number> = {
 
 const countsByValue = map(seriesCount, 'map[string]uint')
 
-/** In braces, YAML reads `shop: 200,000` as `shop: 200` and a second key `000`, and `shop:200` as one key. */
+/**
+ * Limits by label value. Rejects keys without a value, which result from typos: in braces, YAML reads `shop: 200,000`
+ * as `shop: 200` and a second key `000`, and `shop:200` as one key.
+ */
 const exceptions: typeof countsByValue = {
   ...countsByValue,
   read(node, reader, path) {

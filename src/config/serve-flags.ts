@@ -511,7 +511,7 @@ export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = 
 function redact(flag: string, value: string): string {
   // A NATS address may have a password, or a token in place of the user
   if (flag === '--cluster.nats') return value.replace(/[^,]+/g, (url) => withoutCredentials(url, 'xxxxx@'))
-  // Pages link to these, so a placeholder would be sent as the password
+  // Web pages link to these URLs, so credentials are removed, not masked: a browser would send the mask as the password
   if (flag.endsWith('.external-url') || flag === '--cluster.address') return withoutCredentials(value)
   return flag === '--objstore.config' && value !== '' ? '<secret>' : value
 }

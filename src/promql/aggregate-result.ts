@@ -1,4 +1,5 @@
-// Makes the result of an aggregation from its partial result.
+// The last phase of sum, avg, count and similar aggregations: converts the accumulated state of each group and step (a
+// `PartialAggregate`, see aggregation.ts) to a vector.
 import type { Histogram } from '../core/model/histogram.ts'
 import { compact, divide } from '../core/model/histogram-arithmetic.ts'
 import { finishSum } from '../core/model/histogram-sum.ts'
@@ -33,8 +34,8 @@ import {
 
 /**
  * The result of an aggregation whose partial result is complete, without groups that have no samples.
- * @param order the groups in the order of the result; null: as they are. @param span position of the aggregated
- *   expression, for annotations.
+ * @param order the indexes of the groups in the order of the result, or null to keep their order in `part`.
+ * @param span the position of the aggregated expression in the query, for annotations.
  */
 export function finishPart(
   part: PartialAggregate,

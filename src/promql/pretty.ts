@@ -31,7 +31,7 @@ export function prettyExpr(root: Expr, unquoted = false): string {
       case 'matrix':
         return indent + printExpr(expr, unquoted)
       case 'unary':
-        // the indent belongs before the sign
+        // `trim` removes the operand's own indentation, which would separate it from the sign
         return indent + expr.op + prettyAt(expr.expr, level).trim()
       default:
         break

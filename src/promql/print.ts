@@ -108,7 +108,7 @@ function isBareName(name: string): boolean {
 }
 
 /**
- * The left side of `^`, in parentheses if it would be printed with a sign: `^` binds closer than a sign,
+ * The left side of `^`, in parentheses if it would be printed with a sign: `^` has a higher precedence than a sign,
  * so the text would have another meaning.
  */
 export function leftOperand({ op, left, span }: Binary): Expr {

@@ -58,7 +58,10 @@ function groupRows(
   return { labels: groups.labels, rows: rows.map((of) => Int32Array.from(of)) }
 }
 
-/** Go's container/heap over row numbers, sorted by value. NaN is removed first. */
+/**
+ * A binary heap of row numbers that works like Go's container/heap. The first row has the worst value at the current
+ * step, and is the next to be replaced. NaN is worse than any number. `sign` is 1 for topk, and -1 for bottomk.
+ */
 class RowHeap {
   readonly rows: number[] = []
   #values: Float64Array
@@ -125,7 +128,7 @@ class RowHeap {
 
 /**
  * topk and bottomk: at each step, the k series of each group with the largest or smallest values.
- * @param ks k for each step; null: `k` for all steps.
+ * @param ks the value of k for each step, or null if `k` applies to all steps.
  */
 export function keepExtremes(
   input: Vector,
@@ -174,7 +177,7 @@ export function keepExtremes(
       if (steps === 1) appendAll(order, heap.ranked())
     }
   }
-  // The order of the series has decided which of them stay
+  // In a tie, the order of the series decides which of them are kept, and that order depends on the query's range
   if (hasTie) annotations.dependsOnRange(span)
   return masked(input, kept, steps === 1 ? order : null, budget)
 }
@@ -259,7 +262,7 @@ export function keepRatio(input: Vector, ratios: Float64Array, budget: Budget): 
   return masked(input, kept, null, budget)
 }
 
-/** Count of numbers that are handled together, so that they stay in the processor's cache. */
+/** About how many values `groupQuantile` copies in one batch: few enough to stay in the processor's cache. */
 const togetherMax = 1 << 15
 
 /** quantile: the φ-quantile of each group's floats. φ may differ from step to step. */

@@ -48,6 +48,10 @@ export function scalarVectorOperation(
   return out
 }
 
+/**
+ * @param scalar the value of the scalar at each step.
+ * @param swapped whether the scalar is the left operand.
+ */
 export function scalarRowOperation(
   scalar: Float64Array,
   swapped: boolean,

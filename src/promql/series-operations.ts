@@ -28,7 +28,7 @@ export const labelFunctions: ReadonlySet<string> = new Set(['label_replace', 'la
 /** The planner adds these calls to check that series are distinct without their names. */
 export const checkFunctions: ReadonlySet<string> = new Set(['distinct', 'merged'])
 
-/** Null for other nodes. The operands are the node's children. */
+/** The node as a `SeriesOperation`, whose operands are the node's children. Null if it is no such operation. */
 export function seriesOperationOf(node: Node): SeriesOperation | null {
   if (node.type !== 'vector') return null
   if (node.kind === 'negate') return { kind: 'negate' }

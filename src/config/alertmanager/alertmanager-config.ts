@@ -54,7 +54,7 @@ export type AlertmanagerConfig = Readonly<{
   resolveTimeoutMs: number
   route: RouteOptions
   inhibitRules: readonly InhibitRuleOptions[]
-  /** Include the settings that they inherit from `global`. */
+  /** Each receiver includes the settings that it inherits from `global`. */
   receivers: readonly ReceiverOptions[]
   timeIntervals: ReadonlyMap<string, readonly TimeInterval[]>
   /** Globs of template files, absolute or relative like the configuration's own path. */
@@ -74,7 +74,7 @@ export type AlertmanagerConfig = Readonly<{
   unknownZones: readonly string[]
   variables: VariableUse
   tracing: TracingOptions | null
-  /** Only for a configuration that was saved by the API. `resolveTimeoutMs` is null unless it sets one. */
+  /** Only for a configuration that was saved by the API. `resolveTimeoutMs` is null if it has no `resolve_timeout`. */
   saved?: Readonly<{ templateFiles: readonly TemplateFile[]; resolveTimeoutMs: number | null }>
 }>
 
@@ -89,9 +89,7 @@ const globalConfig = struct(
   { check: checkReceiverGlobals },
 )
 
-/**
- * `reading` chooses the syntax of matchers, and gets their warnings. An `always` field is printed even if it is empty.
- */
+/** The schema of the whole file. `reading` chooses the syntax of matchers, and receives the warnings about them. */
 export function schemaOf(reading: MatcherReading) {
   return struct('config.plain', {
     global: field(optional(globalConfig)),

@@ -18,7 +18,10 @@ import type { Schema } from '../../core/schema/schema.ts'
  */
 export type MatcherReading = Readonly<{ mode: MatcherMode; warn: (message: string) => void }>
 
-/** `['a="b", c=~"d"', …]`; each text may contain several matchers. They are sorted, because keys contain them. */
+/**
+ * The schema of a list such as `['a="b", c=~"d"', …]`, in which each text may contain several matchers. The matchers
+ * are sorted, because they are part of the route's key.
+ */
 export function matcherList({ mode, warn }: MatcherReading): Schema<readonly CompiledMatcher[]> {
   const texts = list(text())
   const zero: readonly CompiledMatcher[] = Object.freeze([])
@@ -65,7 +68,7 @@ export const matchRegexMap = map(
   { key: labelName },
 )
 
-/** Combines the three forms of matchers. */
+/** Combines the three forms of matchers (`match`, `match_re` and `matchers`) in one sorted list. */
 export function allMatchers(
   equal: Readonly<Record<string, string>>,
   regex: Readonly<Record<string, string>>,

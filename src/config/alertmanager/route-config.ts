@@ -42,7 +42,7 @@ export function routeConfig(reading: MatcherReading): Schema<RouteValue> {
   const notZero = (value: number | null, key: string, report: (key: string, message: string) => void): void => {
     if (value === 0) report(key, `${key} cannot be zero`)
   }
-  // a route contains routes, so the table is only needed when the first of them is read
+  // The schema is recursive. `children` refers to `schema` lazily, because that is only defined below
   const children: Schema<RouteValue> = {
     read: (node, reader, path) => schema.read(node, reader, path),
     zero: () => schema.zero(),

@@ -3,8 +3,8 @@
 //   template_files: {‹name›: ‹text›}
 //   alertmanager_config: ‹the text of an alertmanager.yml›
 //
-// It inherits nothing from the configuration file, and must not name anything of the machine: files, the environment,
-// or its cloud login.
+// It inherits nothing from the configuration file, and must not use the server's files, environment variables or cloud
+// credentials.
 import { noEventOutputs } from '../../alerting/alertmanager/events/output.ts'
 import type { MatcherMode } from '../../alerting/alertmanager/matching/matchers.ts'
 import type { Destinations } from '../../alerting/alertmanager/receivers/destinations.ts'
@@ -36,9 +36,9 @@ export function readSavedParts(source: string) {
 }
 
 /**
- * Finds all problems of a document. Lines are those of the text in `alertmanager_config`.
- * @param destinations null when a stored document is loaded: a destination that is no longer allowed must not disable
- * other receivers.
+ * Parses a document and finds all its problems. Line numbers are relative to the text in `alertmanager_config`.
+ * @param destinations where receivers may connect. Null skips this check when a stored document is loaded: a
+ * destination that is no longer allowed must not disable other receivers.
  */
 export function parseSavedConfig(
   source: string,
@@ -106,7 +106,7 @@ function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | n
   }
   for (const entry of entriesOf(receiver)) {
     const http = entry.http_config
-    // Pushover's `url` is a link in its message.
+    // Pushover's `url` is only a link in its message: the server does not connect to it.
     if (!receiver.pushover_configs.some((one) => one === entry))
       for (const key of urlKeys) checkUrl(entry, key, entry[key])
     checkUrl(entry, ['http_config', 'oauth2', 'token_url'], http?.oauth2?.token_url)
@@ -115,7 +115,7 @@ function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | n
       [http?.oauth2, ['http_config', 'oauth2']],
     ] as const) {
       checkUrl(entry, [...path, 'proxy_url'], client?.proxy_url)
-      // A line break would begin another request to the proxy.
+      // A line break in a header's name could inject another request to the proxy.
       if (Object.keys(client?.proxy_connect_header ?? {}).some((name) => !/^[\w-]+$/.test(name)))
         report(entry, [...path, 'proxy_connect_header'], 'invalid name of a header')
       if (client?.proxy_from_environment === true)

@@ -51,7 +51,7 @@ const dayOfMonthRange: RangeKind = {
     const odd = [begin, end].find((day) => day === 0 || Math.abs(day) > 31)
     if (odd !== undefined) return `${odd} is not a valid day of the month: out of range`
     if (begin < 0 && end > 0) return 'end day must be negative if start day is negative'
-    // a day from the end of the month is after another day in all months only if it is in the shortest one
+    // Negative days count from the end of the month. The order of the two days is checked for a month of 28 days
     const inShortest = (day: number): number => (day < 0 ? 28 + day : day)
     return inShortest(begin) > inShortest(end) ? `end day ${end} is always before start day ${begin}` : null
   },
@@ -108,7 +108,7 @@ function ranges(kind: RangeKind): Schema<readonly InclusiveRange[] | null> {
   }
 }
 
-/** Converts `17:00` to minutes since midnight. Returns a text if it is invalid: the problem. */
+/** Converts a time such as `17:00` to minutes since midnight. Returns an error message if it is invalid. */
 function minuteOf(time: string): number | string {
   if (!/^(([01]\d|2[0-3]):[0-5]\d|24:00)$/.test(time)) return `couldn't parse timestamp ${time}, invalid format`
   return Number(time.slice(0, 2)) * 60 + Number(time.slice(3))
@@ -159,7 +159,10 @@ export const timeIntervalList = list(namedIntervals('time interval'), '[]config.
 export const muteTimeIntervalList = list(namedIntervals('mute time interval'), '[]config.MuteTimeInterval')
 export type NamedIntervalsValue = ValueOf<typeof timeIntervalList>[number]
 
-/** @param warningOf checks the name of a time zone. */
+/**
+ * Warnings about the time zones (`location`) of the intervals, each with its position in the file.
+ * @param warningOf returns the warning for the name of a time zone, or null.
+ */
 export function locationWarnings(
   named: readonly NamedIntervalsValue[],
   reader: Reader,

@@ -1,4 +1,5 @@
-// The section `blind_spots` of prometheus.yml, which Prometheus does not have.
+// The section `blind_spots` of prometheus.yml, which Prometheus does not have. Its list `exempt` has label selectors
+// for the blind spots that the user expects, such as jobs that scale to zero (docs/blind-spots.md).
 import { metricNameLabel } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import { field, list, struct, text, type Schema, type ValueOf } from '../../core/schema/schema.ts'

@@ -6,11 +6,12 @@ import { counterparts, leftOut } from './stack-values.ts'
 
 type Reason = Readonly<{ path: string; why: string }>
 
+/** `values` are for Promhive's chart. `lost` lists the keys of `file` that could not be converted, with the reasons. */
 export function convertValues(
   file: Values,
   actedOnFlags: ActedOnFlags,
 ): Readonly<{ values: Values; lost: readonly Reason[] }> {
-  // A chart that has the stack as a dependency has its values under its name
+  // In a chart that has kube-prometheus-stack ("the stack") as a dependency, the stack's values are under this key
   const { 'kube-prometheus-stack': ofDependency, ...others } = file
   const stack = isMap(ofDependency) ? { ...others, ...ofDependency } : file
   const values: Values = {}
@@ -18,13 +19,18 @@ export function convertValues(
   const report = (path: string, why: string): void => {
     if (!lost.some((one) => one.path === path && one.why === why)) lost.push({ path, why })
   }
-  /** @param reason why all keys below an outer key have no counterpart, except for those that are listed. */
+  /**
+   * Converts the key at `path`, and the keys below it.
+   * @param reason the entry of `leftOut` for the nearest enclosing key that has one. It is reported for all keys that
+   * have no entry of their own.
+   */
   const visit = (path: string, value: unknown, siblings: Values, reason: Reason | null): void => {
     const counterpart = Object.hasOwn(counterparts, path) ? counterparts[path]! : null
-    // `emptyDir: {}` means that there is no volume, and an empty list in a configuration replaces the default
+    // Empty values usually mean "not set". But `emptyDir: {}` turns the persistent volume off, and an empty list in
+    // Alertmanager's configuration replaces the default
     const mayBeEmpty = isMap(value) && (path.endsWith('.emptyDir') || path === 'alertmanager.config')
     if (counterpart !== null && isEmpty(value) && !mayBeEmpty) return
-    // For the stack's templates, any text switches a part on
+    // The stack's templates treat any non-empty text as true, so `enabled` and `create` are converted to booleans
     if (typeof counterpart === 'string')
       return put(values, counterpart, /\.(?:enabled|create)$/.test(path) ? Boolean(value) : value)
     if (counterpart !== null) {

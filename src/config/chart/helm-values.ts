@@ -28,7 +28,11 @@ export function readValues(text: string, file: string): Values {
   return values
 }
 
-/** One document. @throws PromhiveError CONFIG_INVALID */
+/**
+ * Parses one YAML document.
+ * @param linesBefore the number of lines that precede the document in its file, for error messages.
+ * @throws PromhiveError CONFIG_INVALID
+ */
 export function readYaml(text: string, file: string, linesBefore = 0): unknown {
   const { root, problems } = parseYaml(text, file)
   const [problem] = problems
@@ -39,7 +43,7 @@ export function readYaml(text: string, file: string, linesBefore = 0): unknown {
   )
 }
 
-/** Of two equal keys the last one wins. Integers that a number cannot hold are bigints. */
+/** If a map repeats a key, the last value wins. Integers that are too large for a number become bigints. */
 function valueOf(node: YamlNode): unknown {
   if (node.kind === 'list') return node.items.map(valueOf)
   if (node.kind === 'map')
@@ -63,7 +67,7 @@ export const printValues = (values: Values): string => printYaml(dumpOf(values))
 function dumpOf(value: unknown): Dump {
   if (Array.isArray(value)) return value.map(dumpOf)
   if (isMap(value)) return new DumpMap(Object.entries(value).map(([key, inner]) => [key, dumpOf(inner)]))
-  // As a float, a million would be printed as 1e+06
+  // Integers become bigints, because a number is printed as a float: a million would be 1e+06
   return Number.isSafeInteger(value) ? BigInt(value as number) : ((value ?? null) as Dump)
 }
 

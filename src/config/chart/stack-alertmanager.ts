@@ -29,7 +29,7 @@ const stackDefaults: Values = {
   receivers: [{ name: 'null' }],
   templates: ['/etc/alertmanager/config/*.tmpl'],
 }
-/** The keys that have defaults in Promhive's chart. */
+/** Empty values for the keys that have defaults in Promhive's chart, so that Helm does not merge those defaults in. */
 const nothing: Values = {
   inhibit_rules: [],
   route: { receiver: 'null', group_by: [], routes: [] },
@@ -38,8 +38,8 @@ const nothing: Values = {
 
 /**
  * @param values the stack's values under `alertmanager`.
- * @returns null if they have no configuration. `isComplete` is false if it is a Helm template that needs the stack's
- * chart.
+ * @returns null if these values contain no configuration. `isComplete` is false if the configuration is a Helm template
+ * that only the stack's chart can evaluate.
  */
 export function alertmanagerConfig({
   config,

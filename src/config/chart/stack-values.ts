@@ -1,16 +1,18 @@
-// Keys of kube-prometheus-stack 88, with their names in Promhive's chart. Values below a key are moved with it.
+// The tables that convert.ts uses. `counterparts` maps the keys of kube-prometheus-stack 88 ("the stack") to those of
+// Promhive's chart; values below a key are moved with it. `leftOut` explains the keys that have no counterpart.
 import { expandLiterals, readYaml, type Values } from './helm-values.ts'
 import { alertmanagerConfig } from './stack-alertmanager.ts'
 import { checkFlag, type ActedOnFlags, type FlagValue, type Program } from './stack-flags.ts'
 
+/** Keys of Promhive's chart with their values. A key is a dotted path, or a list of parts if one contains a dot. */
 type Found = readonly Readonly<[to: string | readonly string[], value: unknown]>[]
 /** `siblings`: the map that contains the key. `leaveOut` reports a part of the value that has no counterpart. */
 type Context = Readonly<{ siblings: Values; leaveOut: (why: string) => void; actedOnFlags: ActedOnFlags }>
-/** Another name, or a function that returns names and values. */
+/** The key in Promhive's chart that gets the value, or a function that converts the value to keys and values. */
 type Counterpart = string | ((value: never, context: Context) => Found)
 type Container = Readonly<{ name: string; image?: string }>
 
-/** Keys that have the same names below another outer key. */
+/** Maps `from.KEY` to `to.KEY` for each of the `keys`, which are separated by spaces. */
 const same = (from: string, to: string, keys: string): Record<string, string> =>
   Object.fromEntries(keys.split(' ').map((key) => [`${from}.${key}`, `${to}.${key}`]))
 
@@ -50,7 +52,7 @@ const argumentsOf =
   (list: readonly Readonly<{ name: string; value?: FlagValue | null }>[], context: Context): Found =>
     list.flatMap(({ name, value }) => flag(program, name)(value ?? '', context))
 
-/** The name of a volume is a DNS label, which that of a Secret or ConfigMap need not be. */
+/** A volume's name must be a DNS label, while the name of a Secret or ConfigMap may be longer and contain dots. */
 const volumeName = (name: string): string => name.replaceAll('.', '-').slice(0, 63).replace(/-+$/, '')
 /** Mounts Secrets and ConfigMaps at the paths where the operator mounts them. */
 const mounts = (from: string, to: Program, folder: string): Record<string, Counterpart> => ({
@@ -76,7 +78,7 @@ const mounts = (from: string, to: Program, folder: string): Record<string, Count
 })
 
 const ofOperator = new Set(['prometheus', 'alertmanager', 'config-reloader', 'init-config-reloader', 'thanos-sidecar'])
-/** Without the entries that patch containers of the operator. */
+/** The user's additional containers. Entries that patch a container of the operator are reported and left out. */
 function ownContainers(containers: readonly Container[], context: Context): Container[] {
   return containers.flatMap((container) => {
     if (!ofOperator.has(container.name)) return rendered(container, `the container ${container.name}`, context) ?? []

@@ -25,21 +25,21 @@ const yamlFlags = [
 ] as const
 const directoryFlags = ['web.console.templates', 'web.console.libraries', 'web.user-assets', 'web.dashboards'] as const
 
-/** Maps whose keys are the user's own: a label `log_file` names no file. */
+/** Matches the names of maps whose keys the user chooses. These are skipped: a label `log_file` names no file. */
 const freeFormKey = /(^|_)(labels|annotations|params|details|fields|match|match_re|payload|users)$|^headers$/
 
 type Setting = Readonly<{ parent: string; key: string; text: string }>
 
 export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environment): NamedPaths {
   const found: Record<keyof NamedPaths, string[]> = { files: [], certificates: [], globs: [], logs: [] }
-  // Relative paths in flags lead into the data directory of a service
+  // Relative paths in flags are skipped, because for a service they lead into its data directory
   const valuesOf = (names: readonly (keyof ServeFlags)[]): string[] =>
     names
       .flatMap((name) => [flags[name]].flat().map(String))
       .filter(isAbsolute)
       .map((path) => resolve(path))
 
-  // Iteration also visits the included files that it adds
+  // The loop also visits the scrape_config_files that it adds to this set
   const yamlFiles = new Set(valuesOf(yamlFlags))
   for (const file of yamlFiles) {
     found.files.push(file)
@@ -63,7 +63,7 @@ export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environm
   }
 }
 
-/** All that the server reads. These paths need not exist, and a glob may also match directories. */
+/** All paths that the server reads, with globs expanded. The paths need not exist, and may include directories. */
 export function pathsToRead({ files, certificates, globs }: NamedPaths, { glob }: Pick<ConfigFiles, 'glob'>): string[] {
   return [...new Set([...files, ...certificates, ...globs.flatMap((pattern) => glob(pattern))])]
 }

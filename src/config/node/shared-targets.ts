@@ -1,4 +1,4 @@
-// Keeps the files of `promhive add` equal on all nodes. Of each file, the version with the latest modification time
+// Keeps the files of `promhive add` equal on all nodes. For each file, the version with the latest modification time
 // wins. A removal is recorded by renaming the file, and never inferred from its absence: a node with an empty directory
 // must not end all monitoring.
 // In a TargetFile, a `base64` of null stands for a removed file.
@@ -57,7 +57,7 @@ export class SharedTargets {
     return [...found.values()]
   }
 
-  /** Takes over those files of another node that are newer. Returns them. */
+  /** Writes the files of another node that are newer than the local ones, and returns these files. */
   merge(theirs: readonly TargetFile[]): TargetFile[] {
     this.scan()
     const directories = this.#directories
@@ -92,7 +92,7 @@ export class SharedTargets {
   }
 }
 
-/** A missing file counts as empty. */
+/** Writes the file if its text differs. A missing file counts as empty, so an empty text creates none. */
 function updateMarker(path: string, text: string): void {
   const present = unlessAbsent(() => readFileSync(path, 'utf8')) ?? ''
   if (present !== text) replace(path, Buffer.from(text))

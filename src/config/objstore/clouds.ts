@@ -43,7 +43,7 @@ export const azureConfig = struct('azure.Config', {
   msi_resource: field(text()),
 })
 
-/** Google accepts no smaller parts, except for the last one. */
+/** Google's minimum size for each part of a multipart upload, except for the last part. */
 const partBytesMin = 5 << 20
 
 export function checkGcs(value: ValueOf<typeof gcsConfig>, report: Report): void {
@@ -114,7 +114,7 @@ export function azureOptions(value: ValueOf<typeof azureConfig>) {
   }
 }
 
-/** `max_retries` is the default of the two other numbers. Despite its name, `max_tries` counts retries. */
+/** `max_retries` is the default of `max_tries` and `max_retry_requests`. Note that `max_tries` counts retries. */
 function azureRetries({
   max_retries: retries,
   pipeline_config: pipeline,

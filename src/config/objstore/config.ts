@@ -46,7 +46,7 @@ import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { field, Reader, struct, text, type Report, type Schema } from '../../core/schema/schema.ts'
 import { neverExpandedWarnings, otherSyntaxWarnings } from '../../core/schema/variables.ts'
 
-/** The kind `s3` includes other clouds with the same protocol. */
+/** The kind `S3` includes other clouds with the same protocol. `prefix` is '' or ends with a slash. */
 export type ObjstoreConfig =
   | Readonly<{ kind: 'FILESYSTEM'; directory: string; prefix: string }>
   | Readonly<{ kind: 'S3'; prefix: string } & S3Options>
@@ -95,7 +95,7 @@ const clouds: Readonly<Record<string, ReadCloud>> = {
 /** For these types, Thanos ignores unknown keys in the section `config`. */
 const lenientTypes = ['COS', 'ALIYUNOSS', 'BOS', 'OCI', 'FILESYSTEM']
 
-/** With a configuration, `problems` are warnings about keys that are ignored. */
+/** If `config` is not null, `problems` are only warnings about unknown keys that were ignored. */
 type Parsed = Readonly<{ config: ObjstoreConfig | null; problems: readonly ConfigProblem[] }>
 
 /** Parses the text of such a file and finds all its problems at once. `warnings` are about variables. */

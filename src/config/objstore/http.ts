@@ -44,13 +44,13 @@ export const httpFields = {
   response_header_timeout: field(bucketDuration(), 120_000),
   insecure_skip_verify: field(bool()),
   tls_handshake_timeout: field(bucketDuration(), 10_000),
-  // limits a wait that never occurs: no request has an Expect header
+  // Accepted, but without effect: no request has an Expect header
   expect_continue_timeout: field(bucketDuration(), 1_000),
   max_idle_conns: field(int(), 100),
   max_idle_conns_per_host: field(int(), 100),
   max_conns_per_host: field(int()),
   tls_config: field(tlsConfig),
-  // no request asks for compression
+  // Accepted, but without effect: no request asks for compression
   disable_compression: field(bool()),
 }
 export const httpConfig = struct('exthttp.HTTPConfig', httpFields)
@@ -66,7 +66,7 @@ export function retryPolicy(attempts = 0): RetryPolicy {
   return { readAttempts, writeAttempts, delayMs: 200, delayMsMax: 1_000, attemptTimeoutMs: 0 }
 }
 
-/** For the clouds whose setting counts retries, not attempts. */
+/** Converts a setting that counts retries to the `attempts` of `retryPolicy`. 0 stays 0, which selects the default. */
 export const attemptsOf = (retries: number): number => (retries > 0 ? retries + 1 : 0)
 
 type More = Readonly<{ timeoutMs?: number; connectTimeoutMs?: number; trace?: boolean }>

@@ -65,9 +65,9 @@ export const swiftConfig = struct('swift.Config', {
   http_config: field(httpConfig, httpConfig.defaults()),
 })
 
-/** A part is in memory while it is uploaded. */
+/** Limits the parts of a multipart upload, because each part is held in memory while it is sent. */
 const partBytesMax = 64 << 20
-/** Oracle accepts no smaller parts, except for the last one. */
+/** Oracle's minimum size for each part, except for the last one. */
 const ociPartBytesMin = 10 << 20
 
 export function checkOci(value: ValueOf<typeof ociConfig>, report: Report): void {
@@ -114,7 +114,7 @@ export function checkSwift(value: ValueOf<typeof swiftConfig>, report: Report): 
     report('large_object_chunk_size', `${quote(String(value.large_object_chunk_size))} is not a size`)
 }
 
-/** The version in the URL, if the setting is missing. */
+/** The version of the authentication API: `auth_version`, or else the version in `auth_url`, or else 3. */
 function swiftVersion({ auth_version: version, auth_url: url }: ValueOf<typeof swiftConfig>): number {
   return version || Number(/.*[^/]\/v(\d)(\.\d+)?(\/|$)/.exec(url)?.[1] ?? 3)
 }

@@ -16,7 +16,7 @@ export type S3Options = BucketTransport &
     url: string
     /** The bucket's name if it is part of the URL's host; otherwise ''. */
     bucketInHost: string
-    /** Its region is '' if it has to be discovered. */
+    /** The credentials and the region for signatures. The region is '' if it has to be discovered. */
     account: SigV4Options
     /** The region in the endpoint's name; '' if there is none. */
     likelyRegion: string
@@ -68,7 +68,7 @@ export const s3Config = struct('s3.Config', {
   max_retries: field(int()),
 })
 
-/** S3 accepts no smaller parts, except for the last one. */
+/** S3's minimum size for each part of a multipart upload, except for the last part. */
 const partBytesMin = 5 << 20
 const partBytesDefault = 64 << 20
 
@@ -246,7 +246,7 @@ export function bosOptions({
 }: ValueOf<typeof bosConfig>): S3Options {
   const { scheme, host } = placeOf(endpoint)!
   const region = /^([a-z]+)\.bcebos\.com$/.exec(host)?.[1] ?? ''
-  // buckets have a second address for S3's protocol
+  // Baidu serves S3's protocol on a separate host, whose name has the prefix `s3.`
   const place = { name: `bos://${bucket}`, url: `${scheme}://${region === '' ? host : `s3.${host}`}/${bucket}/` }
   return compatibleOptions(place, accountOf(region, id, secret), httpConfig.defaults())
 }
@@ -299,6 +299,7 @@ function checkKeys(value: Readonly<{ access_key: string; secret_key: Secret }>, 
   if (value.access_key === '' || value.secret_key.isEmpty) report('access_key', 'access_key or secret_key is missing')
 }
 
+/** The options for another cloud that is accessed with S3's protocol. */
 function compatibleOptions(
   place: Pick<S3Options, 'name' | 'url'>,
   account: SigV4Options,

@@ -19,7 +19,7 @@ import { checkFileAccess, type FileAccess } from './file-access.ts'
 import { resourcePaths } from './kinds.ts'
 
 export type AlertmanagerConfigOptions = Readonly<{
-  /** '' = in the pod the program runs in. */
+  /** '' to use the service account of the pod that the program runs in. */
   kubeconfigFile: string
   /** Namespaces to watch; empty = all. */
   namespaces: readonly string[]
@@ -42,13 +42,15 @@ type Entry = {
   state: State
   /** The last reported problem, with the generation of the resource. */
   reported: string
-  /** The last warning about files that was logged. */
+  /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string
+  /** Secrets and ConfigMaps that the resource names. */
   assets: ReadonlySet<string>
 }
 type RawConfig = RawObject & Readonly<{ metadata?: Readonly<{ generation?: number }>; spec?: AlertmanagerConfigSpec }>
 
 const kind = 'AlertmanagerConfig'
+/** The delay after a change, so that a burst of changes is handled at once. */
 const settleMs = 200
 
 export class AlertmanagerConfigs {
@@ -67,7 +69,7 @@ export class AlertmanagerConfigs {
   /** Namespaces whose list has not been read yet, and whether a request for it has failed. */
   readonly #unread = new Map<string, 'pending' | 'failed'>()
   #timer: Timer | null = null
-  /** The sections of the last notification as JSON; '' if they have changed since. */
+  /** The sections at the last call of `#changed`, as JSON; '' if they have changed since. */
   #reported = ''
 
   constructor(

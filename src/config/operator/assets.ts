@@ -1,5 +1,5 @@
-// Secrets and ConfigMaps that resources name. Each is watched separately, so that the service account needs rights only
-// for these.
+// Watches "assets": the Secrets and ConfigMaps that resources of prometheus-operator refer to. Each is watched
+// separately, so that the service account needs rights only for these.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Collection, RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 import type { Assets, KeyOf } from './resource.ts'
@@ -31,7 +31,10 @@ export class AssetWatches {
     this.#changed = changed
   }
 
-  /** Reads Secrets and ConfigMaps for a resource in the namespace. @param used collects the ones it has read. */
+  /**
+   * Returns the functions with which a resource in the namespace reads Secrets and ConfigMaps.
+   * @param used collects the ids of all that they are asked for, to be passed to `keep`.
+   */
   of(namespace: string, used: Set<string>): Assets {
     return {
       secret: (of) => this.#value('secrets', namespace, of, used),

@@ -26,7 +26,7 @@ const managerCharactersMax = 128
 export class Bindings {
   readonly #workload: Workload
   readonly #ports: EventPorts
-  /** Bindings by id that the status of the resource does not have yet. */
+  /** The bindings that still have to be written, by the id of their resource. */
   readonly #wanted = new Map<string, Wanted>()
   readonly #reported = new Set<string>()
   #writing = false
@@ -37,7 +37,10 @@ export class Bindings {
     this.#ports = ports
   }
 
-  /** @param rejected why the resource is not used, '' if it is used; null: it is not selected. */
+  /**
+   * Schedules a write, unless the resource's status already has the right binding.
+   * @param rejected why the resource is not used; '' if it is used; null if it is not selected, and so has no binding.
+   */
   want(id: string, resource: Resource, rejected: string | null): void {
     const binding =
       rejected === null
@@ -76,7 +79,8 @@ export class Bindings {
   }
 
   async #apply(wanted: Wanted): Promise<'done' | 'retry'> {
-    // A binding stays while some manager owns it. If this removes that of another installation, it is written again
+    // A binding is only removed when no field manager owns it, so the older manager must release it too. If this
+    // removes the binding of another installation, that installation writes it again
     if (wanted.binding === null && (await this.#patch(wanted, olderManager)) === 'retry') return 'retry'
     return this.#patch(wanted, managerOf(this.#workload))
   }
@@ -127,7 +131,7 @@ export class Bindings {
   }
 }
 
-/** Installations with the same field manager would remove each other's bindings without end. */
+/** Each installation has its own field manager. With a shared one, they would keep removing each other's bindings. */
 function managerOf({ namespace, name }: Workload): string {
   const manager = `promhive/${namespace}/${name}`
   return manager.length <= managerCharactersMax ? manager : `promhive/${namespace}/${crc32c(utf8Bytes(name))}`

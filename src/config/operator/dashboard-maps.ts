@@ -11,10 +11,10 @@ export type DashboardMapOptions = Readonly<{
   selector: string
   /** Namespaces to watch; empty = all. */
   namespaces: readonly string[]
-  /** '' = in the pod the program runs in. */
+  /** '' to use the service account of the pod that the program runs in. */
   kubeconfigFile: string
 }>
-/** `bytes` 0: the files are left out, because all ConfigMaps together would be too large. */
+/** One ConfigMap. If all ConfigMaps together would be too large, the texts in `files` are empty and `bytes` is 0. */
 type DashboardMap = Readonly<{
   folder: string
   createdAt: string
@@ -97,7 +97,7 @@ export class DashboardMaps {
     const [problem] = this.#problems.values()
     const found = this.#collections.flatMap((collection) => [...collection.entries()])
     if (problem !== undefined && found.length === 0) throw new Error(problem)
-    // Of several with the same uid, the oldest keeps it, on all nodes and after a restart
+    // Oldest first: if several dashboards have the same uid, the oldest keeps it, on all nodes and after a restart
     found.sort(([a, one], [b, other]) => compareText(one.createdAt, other.createdAt) || compareText(a, b))
     return found.flatMap(([key, { folder, version, files, bytes }]) =>
       Object.entries(files).map(([name, text]) => ({

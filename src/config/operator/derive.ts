@@ -55,7 +55,7 @@ const makeJobs: Readonly<Record<Exclude<MonitorKind, 'PrometheusRule'>, MakeJobs
   ) => JobSection[],
 }
 
-/** Throws with the reason. */
+/** Throws an error with the reason if the resource cannot be used. */
 export function derive(resource: Resource, assets: Assets, options: DeriveOptions): Derived {
   const { kind } = resource
   if (kind === 'PrometheusRule') {
@@ -121,7 +121,10 @@ function readFile(path: string): never {
   throw new PromhiveError('CONFIG_INVALID', `cannot read ${path}: a resource has no other files`)
 }
 
-/** `scrape_configs[1].relabel_configs[12].regex` → `endpoints[1]: relabelings[0].regex` */
+/**
+ * Prefixes the message with its position in the resource, translated from the `path` in the generated configuration:
+ * `scrape_configs[1].relabel_configs[12].regex` → `endpoints[1]: relabelings[0].regex`
+ */
 function inResource(path: string, message: string, sections: readonly JobSection[]): string {
   const [, number, rest = ''] = /^scrape_configs\[(\d+)\]\.?(.*)$/.exec(path) ?? []
   if (number === undefined) return [path, message].filter((part) => part !== '').join(': ')

@@ -19,7 +19,7 @@ const places = new WeakMap<Section, string>()
 export const placeOf = (rule: Section | undefined): string | undefined =>
   rule === undefined ? undefined : places.get(rule)
 
-/** @param field of the resource that contains the rules. */
+/** @param field the name of the resource's field that contains the rules, for messages. */
 export function relabelRules(rules: readonly Relabeling[] = [], field = 'relabelings'): Section[] {
   const sections = rules.map(sectionOf)
   sections.forEach((section, i) => places.set(section, `${field}[${i}]`))

@@ -1,5 +1,5 @@
 // The resources of prometheus-operator that say what to scrape and which rules to evaluate, as the API server returns
-// them. It has checked them against their definitions; any remaining error affects only the resource itself.
+// them. The API server has validated them against their CRDs; any remaining error affects only the resource itself.
 import type { RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 
 /** A section of prometheus.yml, with the names of the file. */
@@ -72,12 +72,12 @@ export function given(section: Section): Section {
 export const snakeCase = (key: string): string =>
   key.replace(/(?<=[a-z\d])[A-Z]+/g, (capitals) => `_${capitals}`).toLowerCase()
 
-/** Fields that the configuration has too, with their names there: `scrapeInterval` is `scrape_interval`. */
+/** Copies fields to a section, with their names in snake case: `scrapeInterval` becomes `scrape_interval`. */
 export function sameFields<T extends object>(of: T, ...keys: readonly (keyof T & string)[]): Section {
   return Object.fromEntries(keys.map((key) => [snakeCase(key), of[key]]))
 }
 
-/** Adds the place to the message of an error: `endpoints[0]: tlsConfig: …`. */
+/** Calls `make`. If it throws, prefixes the error's message with `place`, as in `endpoints[0]: tlsConfig: …`. */
 export function within<T>(place: string, make: () => T): T {
   try {
     return make()

@@ -62,8 +62,8 @@ export function ruleGroups(
 }
 
 /**
- * Rewrites a rule as prometheus-operator does, so that the API shows the same. The group's owner covers what this
- * misses.
+ * Adds the enforced namespace label to a rule's selectors and labels, as prometheus-operator does, so that the API
+ * shows the same rule. Where this rewrite is not enough, the group's `owner` enforces the label during evaluation.
  */
 function ofNamespace(rule: RuleSpec, label: string, namespace: string, features: PromqlFeatures): RuleSpec {
   const { expr, problems } = parseExpr(String(rule.expr), features)

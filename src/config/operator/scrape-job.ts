@@ -99,7 +99,7 @@ export function kubernetesSection(
   return { role, ...(names.length > 0 && { namespaces: { names } }), ...access, ...more }
 }
 
-/** Selectors for the API server, which replace relabelling rules with `selectorMechanism: RoleSelector`. */
+/** With `selectorMechanism: RoleSelector`, the API server filters by these selectors, instead of relabelling rules. */
 export function roleSelectors(
   mechanism: string | undefined,
   selector: LabelSelector,
@@ -127,6 +127,7 @@ export const copyGiven = (from: string, to: string): Section => ({
 /** Name of a field of a scrape class in messages, to distinguish it from the resource's own fields. */
 export const classField = ({ name }: ScrapeClass, field: string): string => `scrapeClass "${name}": ${field}`
 
+/** A job's relabelling: the generated `rules` first, then the scrape class's rules, then the resource's `own`. */
 export function relabeling(
   resource: Resource,
   scrapeClass: ScrapeClass,

@@ -86,8 +86,8 @@ export type MonitorSettings = Readonly<{
 }>
 
 /**
- * The selectors for resources of a kind; null = none are selected. `namespaces` null: only the namespace of the
- * Prometheus resource.
+ * The selectors for resources of a kind, or null if none are selected. If `namespaces` is null, only resources in the
+ * namespace of the Prometheus resource are selected.
  */
 export function selectionOf(kind: MonitorKind, { prometheus }: MonitorSettings): Selection | null {
   const key = selectorKeys[kind]
@@ -96,7 +96,7 @@ export function selectionOf(kind: MonitorKind, { prometheus }: MonitorSettings):
 }
 export type Selection = Readonly<{ labels: LabelSelector; namespaces: LabelSelector | null }>
 
-/** Why a resource is left out; '' where it is selected. */
+/** Why a resource is left out; '' if it is selected. */
 export function whyUnselected(
   { kind, namespace, labels }: Pick<Resource, 'kind' | 'namespace' | 'labels'>,
   settings: MonitorSettings,

@@ -30,7 +30,7 @@ import type { LabelSelector } from './selector.ts'
 import { globalSection, selectionOf, whyUnselected, type MonitorSettings, type PrometheusSpec } from './settings.ts'
 
 export type MonitorOptions = Readonly<{
-  /** '' = in the pod the program runs in. */
+  /** '' to use the service account of the pod that the program runs in. */
   kubeconfigFile: string
   /** Namespaces to watch; empty = all. */
   namespaces: readonly string[]
@@ -61,15 +61,16 @@ type Entry = {
   reason: string
   /** Generation and message of the last event. */
   reported: string
-  /** The last warning about files that was logged. */
+  /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string
   /** Secrets and ConfigMaps that the resource names. */
   assets: ReadonlySet<string>
 }
 
-/** Wait after a change, because many follow each other when a chart is installed or a namespace is deleted. */
+/** The delay after a change, because changes come in bursts when a chart is installed or a namespace is deleted. */
 const settleMs = 100
 const retryMs = 5_000
+/** How long resources are converted before the event loop gets a turn. */
 const sliceMs = 5
 
 /** States in the order of the status page. */
@@ -87,6 +88,7 @@ export class Monitors {
   readonly #eventPorts: EventPorts
   readonly #bindings: Bindings
   readonly #entries = new Map<string, Entry>()
+  /** The ids of the resources that have to be converted again. */
   readonly #dirty = new Set<string>()
   readonly #watches: Collection<unknown>[] = []
   readonly #problems = new Map<string, MonitorsStatus['problems'][number]>()
@@ -98,7 +100,7 @@ export class Monitors {
   readonly #gauge: Numbers
   #timer: Timer | null = null
   #working = false
-  /** Whether there are changes that have not been provided yet. */
+  /** Whether there are changes that have not been passed to `#changed` yet. */
   #unsent = true
   #stopped = false
 
@@ -167,7 +169,7 @@ export class Monitors {
     this.#ports.kubernetes.release(this.#access)
   }
 
-  /** The configuration file has been loaded again. */
+  /** Takes the `global` section of a reloaded configuration file. If it has changed, converts all resources again. */
   inherit(global: Section): void {
     if (JSON.stringify(global) === JSON.stringify(this.#fileGlobal)) return
     this.#fileGlobal = global
@@ -336,6 +338,7 @@ export class Monitors {
     this.#touch(() => true)
   }
 
+  /** Schedules the affected resources to be converted again. */
   #touch(isAffected: (entry: Entry) => boolean): void {
     for (const [id, entry] of this.#entries) if (isAffected(entry)) this.#dirty.add(id)
     this.#schedule(settleMs)
@@ -358,7 +361,7 @@ export class Monitors {
       // Resources that change during the loop wait for the next round, or a steady stream of changes would hold back
       // all results
       for (const id of Array.from(this.#dirty)) {
-        // New settings need the labels of namespaces; reading that list schedules the next round
+        // New settings have started a watch of the namespaces. The next round begins when that list has been read
         if (this.#waitingFor > 0) break
         this.#dirty.delete(id)
         if (this.#refresh(id)) this.#unsent = true

@@ -11,6 +11,9 @@ export function printRetentionRules({ rules, delayMs }: RetentionRules): string 
   return [rules.length === 0 ? 'rules: []' : 'rules:', ...lines, ...delay, ''].join('\n')
 }
 
-/** Single quotes leave a selector's own quotes and backslashes as they are, but they would join its lines. */
+/**
+ * Prefers YAML's single quotes, in which a selector's double quotes and backslashes need no escaping. A text with
+ * control characters gets double quotes, because in single quotes its lines would be joined.
+ */
 const quoted = (text: string): string =>
   /\p{Cc}/u.test(text) ? JSON.stringify(text) : `'${text.replaceAll("'", "''")}'`

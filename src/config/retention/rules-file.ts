@@ -1,5 +1,5 @@
-// The file of --storage.retention.file. Its rules remove samples, so whatever could be a slip is an error: an empty
-// selector does not mean all series, and a missing time does not mean 0.
+// Parses the file of --storage.retention.file. Its rules remove samples, so anything that may be a mistake is rejected:
+// an empty selector does not mean all series, and a missing time does not mean 0.
 import { limits } from '../../core/base/limits.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import {
@@ -45,7 +45,7 @@ const selector: Schema<string> = {
   },
 }
 
-/** Keeps the text, because only that shows the unit. */
+/** A valid duration that is kept as text, so that the warning about `m` (minutes, not months) can see the unit. */
 const writtenDuration: Schema<string> = {
   ...text(),
   read: (node, reader, path) =>

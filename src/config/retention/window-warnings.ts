@@ -1,5 +1,5 @@
-// Warns of retention rules that remove samples which a recording or alerting rule still reads. Such a rule goes on
-// without an error, and computes its result from a shorter window.
+// Warns of retention rules that remove samples which a recording or alerting rule still reads. The recording or
+// alerting rule would not fail, but silently compute its result from a shorter window.
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelPairs } from '../../core/model/labels.ts'
@@ -13,10 +13,12 @@ import { childrenOf } from '../../promql/walk.ts'
 
 /** A selector, and how far back it is read. */
 type Window = Readonly<{ matchers: readonly Matcher[]; reachMs: number }>
+/** A recording or alerting rule, and how far back it reads. */
 type Reader = Readonly<{ name: string; reachMs: number }>
 
 /**
- * At most one warning for each retention rule. It goes by the selectors, so that it comes before any sample is lost.
+ * At most one warning for each retention rule. Compares selectors instead of stored series, so that the warning comes
+ * before any sample is lost.
  */
 export function shortWindowWarnings(
   rules: readonly RetentionRule[],
@@ -73,7 +75,7 @@ function shorterRules(rules: readonly RetentionRule[], { matchers, reachMs }: Wi
   return rules.flatMap((rule, index) => (rule.timeMs < reachMs && mayApply(rule, index) ? index : []))
 }
 
-/** Whether one matcher names values of which the others let none pass. */
+/** Whether no series can match, because one matcher accepts only a fixed set of values and others reject them all. */
 function isContradictory(matchers: readonly Matcher[]): boolean {
   const compiled = compileMatchers(matchers)
   const passesAll = ({ name }: CompiledMatcher, value: string): boolean =>

@@ -1,12 +1,13 @@
-// What all changes of saved documents have in common: they wait for each other, and are refused if their author saw an
-// older version.
+// Concurrency control for documents that users save through the server (kinds.ts): a queue that runs changes one after
+// the other, and the message for a change whose author saw an older version.
 import type { VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import type { Version } from '../../../protocols/bus/document-messages.ts'
 
+/** Coordinates changes with the other nodes of a hive. */
 export interface Sharing {
   /**
    * Runs a change after fetching the newest version of the document. Resolves when another node has the result.
-   * @param lock no other node runs a change with the same lock meanwhile.
+   * @param lock the name of a lock. No other node runs a change with the same lock meanwhile.
    */
   exclusively<T>(uid: string, change: () => Promise<T>, lock: string): Promise<T>
 }

@@ -14,10 +14,10 @@ export type DocumentKind = Readonly<{
   noun: string
   /** Relative to the data directory. */
   directory: string
-  /** The first part of the subjects on which the nodes of a hive exchange such documents. */
+  /** The first part of the NATS subjects on which the nodes of a hive exchange such documents. */
   subject: string
   bytesMax: number
-  /** Only the user of the server may read its files. */
+  /** If true, only the system user that runs the server may read the files of such documents. */
   hasSecrets?: boolean
   /** The file of a document, relative to `directory`. */
   pathOf: (uid: string) => string
@@ -89,7 +89,8 @@ export class DocumentFolder {
   }
 
   /**
-   * Adds a text that was changed on disk and the versions of another node, and writes the current version to the file.
+   * Adds to the history the file's text, if it was edited on disk, and the `versions` of another node with their
+   * `texts` by hash. Then writes the current version to the file.
    */
   merge(uid: string, versions: readonly Version[] = [], texts: ReadonlyMap<string, Uint8Array> = new Map()): void {
     const { history } = this

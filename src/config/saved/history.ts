@@ -52,11 +52,11 @@ const indexShape = object({ uid: text, versions: versionsShape, check: withDefau
 /** In the order in which they are read. They are written in reverse, so the spare is never the older one. */
 const indexFiles = ['index.json', 'spare.json']
 
-/** The shape gives the keys a fixed order. */
+/** The checksum of an index. Passing the versions through `versionsShape` gives their keys a fixed order. */
 const checkOf = (uid: string, versions: readonly Version[]): string =>
   versionOf(JSON.stringify([uid, versionsShape(versions, '')]))
 
-/** All nodes choose the same versions, in the same order. */
+/** The versions to keep, newest first. The order is total, so all nodes choose the same versions in the same order. */
 const newest = (versions: readonly Version[]): readonly Version[] =>
   [...new Map(versions.map((one) => [one.id, one])).values()]
     .sort((a, b) => b.generation - a.generation || b.timeMs - a.timeMs || (a.id < b.id ? -1 : 1))
@@ -158,7 +158,7 @@ export class VersionHistory {
     )
   }
 
-  /** Those of another node's versions that this history lacks, and would keep. */
+  /** Filters another node's versions: returns the ones that this history lacks, and that are new enough to be kept. */
   lacking(uid: string, versions: readonly Version[]): readonly Version[] {
     const own = new Set(this.versions(uid).map(({ id }) => id))
     return newest([...versions, ...this.versions(uid)]).filter(({ id }) => !own.has(id))
@@ -196,7 +196,10 @@ export class VersionHistory {
     for (const name of this.#disk.list(directory)) if (!needed.has(name)) this.#disk.remove(`${directory}/${name}`)
   }
 
-  /** Removes all versions, also a deletion. Another node that has missed the deletion would bring the document back. */
+  /**
+   * Removes all versions, including the record of a deletion. This is unsafe in a hive, where a node that has missed
+   * the deletion would bring the document back.
+   */
   forget(uid: string): void {
     this.#disk.remove(this.directoryOf(uid))
     this.#versions.delete(uid)

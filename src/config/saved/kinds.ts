@@ -12,8 +12,8 @@ export const splitName = (name: string): string[] =>
   name.split('/').map((part) => part.replace(/%(25|2F)/g, decodeURIComponent))
 
 /**
- * The uid of such a document is `‹owner›/‹name›`, and each part is a directory. `_` is that of documents without an
- * owner.
+ * A kind of documents that have owners. The uid of such a document is `‹owner›/‹name›`, and each part becomes a segment
+ * of its path. Documents without an owner are in the directory `_`.
  */
 const withOwners = (name: string, noun: string, extension: string, bytesMax: number): DocumentKind => ({
   noun,

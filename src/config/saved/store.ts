@@ -27,7 +27,10 @@ export type SavedDocument = DocumentKey &
 export type DocumentChange = DocumentKey &
   Readonly<{
     author: string
-    /** The version that is replaced; `*` if there must be one; null if there must be none; undefined for any. */
+    /**
+     * The precondition of the change: the version that must be the current one; `*` if the document must exist; null if
+     * it must not exist; undefined for no precondition.
+     */
     expected: string | null | undefined
     /**
      * Returns the new text, or null to delete the document. Throws to refuse the change. No document of this owner
@@ -36,7 +39,7 @@ export type DocumentChange = DocumentKey &
     edit: (current: string | null) => string | null | Promise<string | null>
   }>
 
-/** The memory for the documents of all owners, and what one of them takes while it is in use. */
+/** `bytesMax` limits the memory of all owners' documents. `bytesOf` gives the memory that a document takes in use. */
 export type DocumentMemory = Readonly<{ bytesMax: number; bytesOf: (text: string) => number }>
 
 const deletedKeptMs = 30 * 86_400_000
@@ -107,7 +110,7 @@ export class DocumentStore {
     return Array.from(paths, (path) => `${directory}/${path}`)
   }
 
-  /** Removes the history of documents that were deleted long ago, or before many others of their owner. */
+  /** Removes the history of documents that were deleted long ago, or whose owner has deleted too many others since. */
   prune(nowMs: number): void {
     const { history, kind } = this.#folder
     const deleted = history
@@ -181,8 +184,8 @@ export class DocumentStore {
   }
 
   /**
-   * Null if the text fits. A document may always shrink, and those from the disk and from other nodes are never
-   * refused.
+   * The reason to refuse a text that exceeds the memory limit, or null if it fits. A document may always shrink.
+   * Documents from the disk and from other nodes are not checked.
    */
   #memoryExcess(owner: string, before: SavedDocument | null, text: string): string | null {
     if (this.#memory === null) return null

@@ -132,7 +132,10 @@ function lacksPort(job: Section): boolean {
     .some((group) => itemsOf(group, 'targets').some((target) => !/:\d+$/.test(textOf(target))))
 }
 
-/** Their values are called bounds here. Prometheus 3 normalizes them to floats when it scrapes: "1" becomes "1.0". */
+/**
+ * The labels of histogram buckets and summary quantiles, whose values this file calls bounds. Prometheus 3 normalizes
+ * these values to floats when it scrapes: "1" becomes "1.0".
+ */
 const boundLabels = ['le', 'quantile']
 
 /**

@@ -10,7 +10,10 @@ export type VersionChange = Readonly<{
   remedy: string
 }>
 
-/** With such a setting in a shared file, the old server would fail at its next reload or start. */
+/**
+ * Ends advice to add a setting that an older Prometheus rejects. If that server reads the same file, it would fail at
+ * its next reload or start.
+ */
 const inCopy = 'Do that in a copy of the configuration, because an older Prometheus refuses the setting.'
 
 export const versionChanges = {

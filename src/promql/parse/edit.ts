@@ -1,5 +1,5 @@
 // Changes the matchers of all selectors in an expression,
-// for `promtool promql label-matchers set | delete` and for the enforced labels of tenants.
+// for `promtool promql label-matchers set | delete` and for prometheus-operator's enforced namespace label in rules.
 
 import type { Matcher } from '../../core/model/matcher.ts'
 import type { Expr, VectorSelector } from '../ast.ts'

@@ -6,14 +6,18 @@ import type { Grid } from '../leaf/leaf.ts'
 import type { TimesOfQuery } from '../info-reference.ts'
 
 type QueryRange = Readonly<{ startMs: number; endMs: number; stepMs: number }>
+/**
+ * The times that a selector reads. `firstMs` and `lastMs` are those of the first and the last step. Without `@`,
+ * `shiftMs` is the offset and `fixedMs` is null. With `@`, every step reads `fixedMs`, which includes the offset.
+ */
 export type SelectorTimes = Readonly<{ shiftMs: number; fixedMs: number | null; firstMs: number; lastMs: number }>
 
 export class QueryTimes implements TimesOfQuery {
   readonly #range: QueryRange
   readonly #durations: DurationContext
-  /** Whether a point in time has been returned, as opposed to a duration. */
+  /** Whether a method has returned an absolute time: the query uses `@`, `start()` or `end()`. */
   hasReturnedTime = false
-  /** Whether a result has depended on the length of the query's range. */
+  /** Whether a method has returned a value that depends on the length of the query's range: it uses `range()`. */
   hasReturnedRange = false
 
   constructor({ startMs, endMs, stepMs }: QueryRange) {

@@ -28,7 +28,8 @@ const orderedAggregations: ReadonlySet<string> = new Set(['avg', 'stddev', 'stdv
 /** Null if the steps are independent of the range. */
 export function rangeDependenceOf(plan: Plan): RangeDependence | null {
   if (plan.usesBounds) return 'bounds'
-  // A group loses its name if any of its series does, and a classic histogram is converted with its earlier samples
+  // With delayed name removal, a group loses its name if any of its series does, at whichever step that series exists.
+  // With `nativeAsClassic`, the conversion of a histogram depends on the earlier samples of its series
   if (plan.features.delayedNameRemoval || plan.features.nativeAsClassic === true) return 'allSteps'
 
   for (const { leaf } of plan.leaves) {
@@ -59,7 +60,7 @@ function ofNode(node: Node, plan: Plan): RangeDependence | null {
   switch (node.kind) {
     case 'aggregate':
       if (orderedAggregations.has(node.op)) return 'order'
-      // The smallest and the largest parameter of all steps are checked
+      // A parameter that varies is validated by its smallest and largest value over all steps
       return node.param === null || node.param.kind === 'number' || node.param.kind === 'constant' ? null : 'allSteps'
     case 'call':
       return node.func === 'info' ? 'allSteps' : null

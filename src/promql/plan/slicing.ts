@@ -19,10 +19,10 @@ import { sparsityMin } from '../leaf/sparsity.ts'
 import { cellBytes } from '../vector.ts'
 import type { Plan } from './node.ts'
 
-/** The labels of a shorter row take more memory than its cells. */
+/** Minimum length of a slice. In a shorter one, the labels of a row would take more memory than its cells. */
 const sliceStepsMin = 32
 const slicesMax = 256
-/** Each slice has its own copy of the plan's nodes. */
+/** Maximum number of plan nodes in all slices together. Each slice has its own copy of the plan's nodes. */
 const nodesMax = 4_096
 /**
  * A cell takes 9 bytes, and a point of a sliced result 16 more. So below this sparsity, slices save little or no
@@ -53,8 +53,8 @@ export function withoutStop({ sparse: _, ...leaf }: Leaf): Leaf {
 }
 
 /**
- * What to run when a leaf has stopped. Nodes before 0.7 know no surveys, and only count the series because of
- * `countsAbove`.
+ * The leaves of the survey, which runs after a leaf has stopped at sparse series. Hive nodes before release 0.7 ignore
+ * `isSurvey`; `countsAbove: 0` makes them only count their series instead of evaluating the leaf.
  */
 export function surveyLeaves(plan: Plan): Leaf[] {
   const long = standaloneLeaves(plan).filter(({ sparse }) => sparse === 'stop')
@@ -84,7 +84,7 @@ export function surveyedSliceCount(
   return sliceCount(plan, Math.min(sparsity, 2 * overallSparsity))
 }
 
-/** Ideally, a slice is as long as a series lives. */
+/** The number of slices. Ideally it equals the sparsity, so that a slice is as long as a series lives. */
 function sliceCount({ root, leaves }: Plan, sparsity: number): number {
   // Nodes are numbered from 0, so the root's id gives the size of the plan
   let count = Math.min(sparsity, slicesMax, nodesMax / (root.id + 1))

@@ -10,8 +10,9 @@ export function withoutParens(expr: Expr): Expr {
 }
 
 /**
- * invariant: the value is the same at every step. wrap: evaluating it once is worth while.
- * This is not so for numbers, and range vectors are left to their function.
+ * `invariant`: the expression has the same value at every step.
+ * `wrap`: it should be evaluated only once, and its value repeated. This is false for numbers, where it saves nothing,
+ * and for range vectors, where the function that takes them is wrapped instead.
  */
 export type Invariance = Readonly<{ invariant: boolean; wrap: boolean }>
 

@@ -1,5 +1,6 @@
-// Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go; an instant query is also
-// evaluated with `@` on every selector at other times, and in the middle of a range query, and must give the same.
+// Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go.
+// Each instant query is also evaluated at other times with `@` on every selector, and as the middle step of a range
+// query. All these evaluations must give the expected result.
 import type { Histogram } from '../../core/model/histogram.ts'
 import { boundsMatch, compact } from '../../core/model/histogram-arithmetic.ts'
 import { spansMatch } from '../../core/model/histogram-buckets.ts'
@@ -407,6 +408,7 @@ function printRaw(series: RawSeries): string {
   return `${printLabels(series.labels)} ${[...floats, ...histograms].join(' ')}`
 }
 
+/** Functions whose result may depend on the evaluation time even if all selectors have an `@`. */
 const atUnsafe: ReadonlySet<string> = new Set([
   'days_in_month',
   'day_of_month',

@@ -28,7 +28,10 @@ export function parseSeriesDescription(line: string, valuesMax = Infinity): Seri
   return typeof values === 'string' ? values : { labels, values }
 }
 
-/** Parses a metric such as `up{job="x"}`. Only `=` matchers are allowed, each for another label. */
+/**
+ * Parses a metric such as `up{job="x"}`, or returns an error message. Only `=` matchers are allowed, each for another
+ * label.
+ */
 export function parseMetric(text: string): Labels | string {
   const { matchers, problems } = parseMetricSelector(text)
   if (matchers === null) return problems[0]?.message ?? 'bad metric'
@@ -66,8 +69,8 @@ const number = String.raw`(?:[0-9][0-9_]*\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(
 const floatItem = new RegExp(String.raw`^([+-]?${number}|stale)(?:([+-]${number})?x([0-9]+))?$`)
 
 /**
- * Parses the items after the metric. Values beyond `valuesMax` are left out, because tests write `0x10000000` for "for
- * ever".
+ * Parses the items after the metric, or returns an error message. Values beyond `valuesMax` are left out, because tests
+ * write `0x10000000` (0, repeated ten million times) to mean "forever".
  */
 export function parseSequence(text: string, valuesMax = Infinity): SequenceValue[] | string {
   const out: SequenceValue[] = []

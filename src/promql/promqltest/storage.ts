@@ -68,12 +68,12 @@ function copySamples(series: StoredSeries, startMs: number, endMs: number, into:
   }
 }
 
-/** A chunk of the head ends at these multiples at the latest. */
+/** A chunk of Prometheus' head never crosses a multiple of this duration. */
 const chunkRangeMs = 7_200_000
 
 /**
- * Sets the hints that chunks would return: within a chunk there is no reset, the first histogram of a chunk is unknown,
- * and gauges have chunks of their own.
+ * The histograms with the counter reset hints that they would have if read from chunks: "unknown" for the first one of
+ * a chunk, and "no reset" for the others. Gauges have chunks of their own.
  * A new chunk begins after floats and staleness markers, at resets, when the layout changes, and with each chunk range.
  */
 function withHints(series: StoredSeries): (Histogram | null)[] {
