@@ -49,8 +49,8 @@ export function exporterSurface({
       onError(error)
     },
   })
-  // An exporter has no access file, so no route needs a right. If its web configuration has users, all routes require
-  // one
+  // An exporter has no access file, so no route needs a right. If its web configuration has users, every route
+  // requires a login
   const get = (path: string, handler: Route['handler']): Route => ({
     methods: ['GET', 'HEAD'],
     path,

@@ -34,26 +34,28 @@ type TemplateSample = Readonly<{ labels: ReadonlyMap<string, string>; value: unk
 
 type Call = (args: readonly unknown[], context: FunctionContext<TemplateEnv>) => unknown
 /** Declares a template function with these parameter types. */
-const row = (params: readonly GoType[], call: Call): TemplateFunction<TemplateEnv> => ({ params, call })
+const fixed = (params: readonly GoType[], call: Call): TemplateFunction<TemplateEnv> => ({ params, call })
 const onText = (change: (text: string) => unknown): TemplateFunction<TemplateEnv> =>
-  row(['string'], ([text]) => change(text as string))
+  fixed(['string'], ([text]) => change(text as string))
 const onNumber = (change: (value: number) => unknown): TemplateFunction<TemplateEnv> =>
-  row(['interface {}'], ([value]) => change(toFloat(value)))
+  fixed(['interface {}'], ([value]) => change(toFloat(value)))
 
 /** `query` passes its expression to `ask` (expand.ts). The caller answers with a result made by `queryResult`. */
 export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, TemplateFunction<TemplateEnv>>([
-  ['query', row(['string'], ([expr], { ask }) => ask(expr as string))],
-  ['first', row([resultType], ([result]) => first(result))],
-  ['label', row(['string', sampleType], ([name, sample]) => labelsOf(sample).get(name as string) ?? '')],
-  ['value', row([sampleType], ([sample]) => fieldsOf(sample).get('Value'))],
-  ['strvalue', row([sampleType], ([sample]) => labelsOf(sample).get('__value__') ?? '')],
-  ['sortByLabel', row(['string', resultType], ([name, result]) => sortByLabel(name as string, result))],
+  ['query', fixed(['string'], ([expr], { ask }) => ask(expr as string))],
+  ['first', fixed([resultType], ([result]) => first(result))],
+  ['label', fixed(['string', sampleType], ([name, sample]) => labelsOf(sample).get(name as string) ?? '')],
+  ['value', fixed([sampleType], ([sample]) => fieldsOf(sample).get('Value'))],
+  ['strvalue', fixed([sampleType], ([sample]) => labelsOf(sample).get('__value__') ?? '')],
+  ['sortByLabel', fixed(['string', resultType], ([name, result]) => sortByLabel(name as string, result))],
   ['args', { params: ['interface {}'], variadic: true, call: (args) => argsMap(args) }],
   [
     'reReplaceAll',
-    row(['string', 'string', 'string'], (args) => replaceAll(args[0] as string, args[1] as string, args[2] as string)),
+    fixed(['string', 'string', 'string'], (args) =>
+      replaceAll(args[0] as string, args[1] as string, args[2] as string),
+    ),
   ],
-  ['match', row(['string', 'string'], ([pattern, text]) => matches(pattern as string, text as string))],
+  ['match', fixed(['string', 'string'], ([pattern, text]) => matches(pattern as string, text as string))],
   ['safeHtml', onText((text) => new SafeText('HTML', text))],
   ['title', onText(titleWords)],
   ['toUpper', onText((text) => mapCase(text, (char) => char.toUpperCase()))],
@@ -69,9 +71,9 @@ export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, T
   ['humanizeTimestamp', onNumber(humanizeTimestamp)],
   ['toTime', onNumber(timeOf)],
   ['toDuration', onNumber((seconds) => new DurationValue(wholeNanos(seconds * 1e9), { pointer: true }))],
-  ['now', row([], (_, { env }) => env.nowMs / 1000)],
-  ['pathPrefix', row([], (_, { env }) => env.pathPrefix)],
-  ['externalURL', row([], (_, { env }) => env.externalUrl)],
+  ['now', fixed([], (_, { env }) => env.nowMs / 1000)],
+  ['pathPrefix', fixed([], (_, { env }) => env.pathPrefix)],
+  ['externalURL', fixed([], (_, { env }) => env.externalUrl)],
   ['parseDuration', onText(parseSeconds)],
   ['urlQueryEscape', onText(escapeQuery)],
 ])
@@ -81,7 +83,10 @@ export const consoleFunctions: FunctionTable<TemplateEnv> = new Map<string, Temp
   ...prometheusFunctions,
   [
     'tmpl',
-    row(['string', 'interface {}'], ([name, data], { execute }) => new SafeText('HTML', execute(name as string, data))),
+    fixed(
+      ['string', 'interface {}'],
+      ([name, data], { execute }) => new SafeText('HTML', execute(name as string, data)),
+    ),
   ],
 ])
 

@@ -20,7 +20,7 @@ export function toFloat(value: unknown): number {
 }
 
 /** Formats with four significant digits, like Go's %.4g. */
-const four = (value: number): string => formatFloat(value, 'g', 4)
+const fourDigits = (value: number): string => formatFloat(value, 'g', 4)
 const largePrefixes = ['k', 'M', 'G', 'T', 'P', 'E', 'Z', 'Y']
 const smallPrefixes = ['m', 'u', 'n', 'p', 'f', 'a', 'z', 'y']
 const binaryPrefixes = ['ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei', 'Zi', 'Yi']
@@ -34,7 +34,7 @@ function scaleDown(value: number, base: number, prefixes: readonly string[]): st
     prefix = next
     left /= base
   }
-  return four(left) + prefix
+  return fourDigits(left) + prefix
 }
 
 function scaleUp(value: number): string {
@@ -45,27 +45,27 @@ function scaleUp(value: number): string {
     prefix = next
     left *= 1000
   }
-  return four(left) + prefix
+  return fourDigits(left) + prefix
 }
 
 export function humanize(value: number): string {
-  if (value === 0 || !Number.isFinite(value)) return four(value)
+  if (value === 0 || !Number.isFinite(value)) return fourDigits(value)
   return Math.abs(value) >= 1 ? scaleDown(value, 1000, largePrefixes) : scaleUp(value)
 }
 
 export function humanize1024(value: number): string {
-  if (Math.abs(value) <= 1 || !Number.isFinite(value)) return four(value)
+  if (Math.abs(value) <= 1 || !Number.isFinite(value)) return fourDigits(value)
   return scaleDown(value, 1024, binaryPrefixes)
 }
 
 export function humanizePercentage(value: number): string {
-  return `${four(value * 100)}%`
+  return `${fourDigits(value * 100)}%`
 }
 
 /** @param value seconds */
 export function humanizeDuration(value: number): string {
-  if (!Number.isFinite(value)) return four(value)
-  if (value === 0) return `${four(value)}s`
+  if (!Number.isFinite(value)) return fourDigits(value)
+  if (value === 0) return `${fourDigits(value)}s`
   if (Math.abs(value) < 1) return `${scaleUp(value)}s`
   const sign = value < 0 ? '-' : ''
   const size = Math.abs(value)
@@ -78,7 +78,7 @@ export function humanizeDuration(value: number): string {
   if (days !== 0n) return `${sign}${days}d ${hours}h ${minutes}m ${seconds}s`
   if (hours !== 0n) return `${sign}${hours}h ${minutes}m ${seconds}s`
   if (minutes !== 0n) return `${sign}${minutes}m ${seconds}s`
-  return `${sign}${four(size)}s`
+  return `${sign}${fourDigits(size)}s`
 }
 
 /** @param value seconds since the epoch. As in Go, the result is truncated to milliseconds. */
@@ -95,5 +95,5 @@ export function timeOf(value: number): TimeValue {
 }
 
 export function humanizeTimestamp(value: number): string {
-  return Number.isFinite(value) ? printTime(timeOf(value).nanos) : four(value)
+  return Number.isFinite(value) ? printTime(timeOf(value).nanos) : fourDigits(value)
 }

@@ -45,7 +45,7 @@ export class KafkaOutput implements EventOutput {
   #work: Promise<void> | null = null
   #isClosing = false
   /** `close` has waited for `closingMsMax`, so failed batches are no longer retried. */
-  #isOver = false
+  #hasCloseTimedOut = false
 
   constructor(options: KafkaOutputOptions, dependencies: KafkaDependencies, listeners: Listeners) {
     this.name = `kafka:${options.name}`
@@ -67,7 +67,7 @@ export class KafkaOutput implements EventOutput {
   async close(): Promise<void> {
     this.#isClosing = true
     const timer = this.#dependencies.clock.after(closingMsMax, () => {
-      this.#isOver = true
+      this.#hasCloseTimedOut = true
       this.#producer.close()
     })
     await this.#work
@@ -101,11 +101,11 @@ export class KafkaOutput implements EventOutput {
     for (let attempt = 1; ; attempt++) {
       const failure = await this.#producer.send(this.#key, records)
       if (failure === null) return
-      if (failure.isPermanent || this.#isOver) return onLost(records.length, failure)
+      if (failure.isPermanent || this.#hasCloseTimedOut) return onLost(records.length, failure)
       onRetry(failure)
       logger.warn({ output: this.name, attempt, err: failure.message }, 'Events cannot be sent, will retry later')
       await clock.sleep(doubledWaitMs({ firstMs: retryMs, maxMs: retryMsMax }, attempt - 1))
-      if (this.#isOver) return onLost(records.length, failure)
+      if (this.#hasCloseTimedOut) return onLost(records.length, failure)
     }
   }
 }

@@ -27,7 +27,7 @@ export class WebhookOutput implements EventOutput {
   readonly #deps: Dependencies
   readonly #client: HttpClient
   readonly #onLost: (name: string, count: number, why: string) => void
-  readonly #over = new Cancel()
+  readonly #closeTimeout = new Cancel()
   #waiting: string[] = []
   #busy = 0
   #batchTimer: Timer | null = null
@@ -61,7 +61,7 @@ export class WebhookOutput implements EventOutput {
   }
 
   async close(): Promise<void> {
-    const timer = this.#deps.clock.after(closingMsMax, () => this.#over.cancel())
+    const timer = this.#deps.clock.after(closingMsMax, () => this.#closeTimeout.cancel())
     await new Promise<void>((resolve) => {
       this.#closed = resolve
       this.#next()
@@ -113,7 +113,7 @@ export class WebhookOutput implements EventOutput {
     for (let attempt = 1; ; attempt++) {
       const problem = await this.#post(body)
       if (problem === null) return
-      if (attempt >= attemptsMax || this.#over.aborted) return this.#onLost(this.name, events.length, problem)
+      if (attempt >= attemptsMax || this.#closeTimeout.aborted) return this.#onLost(this.name, events.length, problem)
       this.#deps.logger.warn({ output: this.name, attempt, err: problem }, 'Events cannot be sent, will retry later')
       await this.#deps.clock.sleep(doubledWaitMs({ firstMs: retryMs, maxMs: retryMsMax }, attempt - 1))
     }
@@ -131,7 +131,7 @@ export class WebhookOutput implements EventOutput {
         body,
         timeoutMs,
         bodyBytesMax: 0,
-        signal: this.#over,
+        signal: this.#closeTimeout,
         repeatable: true,
       })
       return status >= 200 && status < 300 ? null : `HTTP ${status}`

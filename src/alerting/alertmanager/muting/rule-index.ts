@@ -16,11 +16,11 @@ export function ruleIndex<R>(
   const order = new Map(rules.map((rule, i) => [rule, i]))
   // if a rule requires several labels, the one with the most different values narrows the search best
   const values = new Map<string, Set<string>>()
-  const certain = (rule: R): CompiledMatcher[] =>
+  const requiredLabels = (rule: R): CompiledMatcher[] =>
     matchersOf(rule).filter(({ kind, value }) => kind === '=' && value !== '')
-  for (const { name, value } of rules.flatMap(certain)) addTo(values, name, value)
+  for (const { name, value } of rules.flatMap(requiredLabels)) addTo(values, name, value)
   for (const rule of rules) {
-    const best = certain(rule).sort((a, b) => values.get(b.name)!.size - values.get(a.name)!.size)[0]
+    const best = requiredLabels(rule).sort((a, b) => values.get(b.name)!.size - values.get(a.name)!.size)[0]
     if (best === undefined) {
       others.push(rule)
       continue

@@ -38,17 +38,17 @@ export type NotificationEnv = Readonly<{
 
 type Call = (args: readonly unknown[], context: FunctionContext<NotificationEnv>) => unknown
 /** Declares a template function with fixed parameters. */
-const row = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({ params, call })
+const fixed = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({ params, call })
 /** Declares a variadic template function. */
-const many = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({
+const variadic = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({
   params,
   variadic: true,
   call,
 })
 const onText = (change: (text: string) => unknown): TemplateFunction<NotificationEnv> =>
-  row(['string'], ([text]) => change(text as string))
+  fixed(['string'], ([text]) => change(text as string))
 const escaping = (kind: keyof DefaultEscapes): TemplateFunction<NotificationEnv> =>
-  row(['interface {}'], ([value], { env }) =>
+  fixed(['interface {}'], ([value], { env }) =>
     typeof value === 'string' && env.escapes !== null ? env.escapes[kind](value) : value,
   )
 
@@ -62,27 +62,27 @@ export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<str
     ...shared,
     ['title', onText((text) => titleWords(mapCase(text, (char) => char.toLowerCase())))],
     ['trimSpace', onText((text) => text.replace(/^[\s\x85]+|[\s\x85]+$/g, ''))],
-    ['join', row(['string', 'interface {}'], ([by, list]) => join(by as string, list))],
+    ['join', fixed(['string', 'interface {}'], ([by, list]) => join(by as string, list))],
     ['safeUrl', onText((text) => new SafeText('URL', text))],
     ['urlUnescape', onText(unescapeQuery)],
-    ['stringSlice', many(['string'], (args) => new ListValue(args, '[]string'))],
-    ['routeLabels', row(['string'], ([name], { env }) => env.routeLabel(name as string))],
+    ['stringSlice', variadic(['string'], (args) => new ListValue(args, '[]string'))],
+    ['routeLabels', fixed(['string'], ([name], { env }) => env.routeLabel(name as string))],
     [
       'date',
-      row(['string', 'time.Time'], ([layout, time]) =>
+      fixed(['string', 'time.Time'], ([layout, time]) =>
         formatTime((time as TimeValue).nanos, layout as string, (time as TimeValue).zone),
       ),
     ],
-    ['tz', row(['string', 'time.Time'], ([name, time], { env }) => inZone(name as string, time as TimeValue, env))],
-    ['now', row([], (_, { env }) => new TimeValue(nanosOf(env.nowMs), env.localZone))],
+    ['tz', fixed(['string', 'time.Time'], ([name, time], { env }) => inZone(name as string, time as TimeValue, env))],
+    ['now', fixed([], (_, { env }) => new TimeValue(nanosOf(env.nowMs), env.localZone))],
     [
       'since',
-      row(['time.Time'], ([time], { env }) => new DurationValue(nanosOf(env.nowMs) - (time as TimeValue).nanos)),
+      fixed(['time.Time'], ([time], { env }) => new DurationValue(nanosOf(env.nowMs) - (time as TimeValue).nanos)),
     ],
-    ['toDate', row(['string', 'string'], ([layout, text]) => toDate(layout as string, text as string))],
-    ['mustToDate', row(['string', 'string'], ([layout, text]) => parseTime(layout as string, text as string))],
-    ['addDuration', row(['string', 'time.Time'], ([text, time]) => addDuration(text as string, time as TimeValue))],
-    ['toJson', row(['interface {}'], ([value]) => toJson(value))],
+    ['toDate', fixed(['string', 'string'], ([layout, text]) => toDate(layout as string, text as string))],
+    ['mustToDate', fixed(['string', 'string'], ([layout, text]) => parseTime(layout as string, text as string))],
+    ['addDuration', fixed(['string', 'time.Time'], ([text, time]) => addDuration(text as string, time as TimeValue))],
+    ['toJson', fixed(['interface {}'], ([value]) => toJson(value))],
     [
       'base64encode',
       onText((text) =>
@@ -92,12 +92,12 @@ export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<str
       ),
     ],
     ['base64decode', onText(decodeBase64)],
-    ['list', many(['interface {}'], (args) => new ListValue(args))],
+    ['list', variadic(['interface {}'], (args) => new ListValue(args))],
     [
       'append',
-      many(['[]interface {}', 'interface {}'], ([list, ...more]) => new ListValue([...itemsOf(list), ...more])),
+      variadic(['[]interface {}', 'interface {}'], ([list, ...more]) => new ListValue([...itemsOf(list), ...more])),
     ],
-    ['dict', many(['interface {}'], dict)],
+    ['dict', variadic(['interface {}'], dict)],
     // only for default templates
     ['__label', escaping('label')],
     ['__annotation', escaping('annotation')],
