@@ -30,6 +30,7 @@ export function localEnvironment() {
 /**
  * Returns whether the packages that the build needs are installed. A global install first tries to install them. If
  * they are missing, prints how to get them.
+ * @param {string} root the directory of the checkout
  */
 export function providePackages(root) {
   const hasPackages = () => existsSync(join(root, 'node_modules/rolldown'))
