@@ -105,12 +105,13 @@ export function* dueJobs(
 function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntry[]): Generator<CatalogEntry[]> {
   const targetOf = (patch: CatalogEntry): CatalogEntry | null => {
     const [target, ...others] = blocks.filter(({ block }) => touches([rangeOf(block)], rangeOf(patch.block)))
-    if (target === undefined || others.length > 0 || !isFree(target) || !canMerge([target, patch])) return null
+    if (target === undefined || others.length > 0 || !isMergeable(target) || !canMerge([target, patch])) return null
     const first = Math.floor(target.block.minTime / windowMs)
     const last = Math.ceil(target.block.maxTime / windowMs)
     return patch.block.minTime >= first * windowMs && patch.block.maxTime <= last * windowMs ? target : null
   }
-  for (const [target, its] of Map.groupBy(patches.filter(isFree), targetOf)) if (target !== null) yield [target, ...its]
+  for (const [target, its] of Map.groupBy(patches.filter(isMergeable), targetOf))
+    if (target !== null) yield [target, ...its]
 }
 
 function canMerge(entries: readonly CatalogEntry[]): boolean {
@@ -144,7 +145,7 @@ function* dueMerges(
           if (run.length > 1) yield run
           run = []
         }
-        if (isFree(entry) && !alone.has(entry) && entry.block.maxTime <= endMs) {
+        if (isMergeable(entry) && !alone.has(entry) && entry.block.maxTime <= endMs) {
           run.push(entry)
           continue
         }
@@ -157,7 +158,7 @@ function* dueMerges(
 }
 
 /** Whether no mark prevents merging the block. */
-function isFree({ marks: set, markedForDeletionMs }: CatalogEntry): boolean {
+function isMergeable({ marks: set, markedForDeletionMs }: CatalogEntry): boolean {
   return markedForDeletionMs === null && !set.has(marks.noCompaction)
 }
 
@@ -166,7 +167,7 @@ export function overlappingRuns(group: readonly CatalogEntry[]): CatalogEntry[][
   const runs: CatalogEntry[][] = []
   let endMs = -Infinity
   for (const entry of group) {
-    if (!isFree(entry)) continue
+    if (!isMergeable(entry)) continue
     const { minTime, maxTime } = entry.block
     if (minTime < endMs) runs.at(-1)!.push(entry)
     else runs.push([entry])

@@ -90,7 +90,7 @@ export async function compactHistory(
     try {
       meta = await merged(job, deps)
     } catch (thrown) {
-      if (!isOfBlocks(thrown)) throw thrown
+      if (!isCausedByBlocks(thrown)) throw thrown
       return { kind: 'failed', blamed: await blamedFor(job, deps), why: messageOf(thrown) }
     }
     if (meta === null) return { kind: 'empty' }
@@ -151,7 +151,7 @@ export function openBlock(disk: Disk, directory: string, ulid: string): BlockRea
 }
 
 /** Whether an error is the fault of the blocks. A full or failing disk is not. */
-function isOfBlocks(thrown: unknown): boolean {
+function isCausedByBlocks(thrown: unknown): boolean {
   return !(thrown instanceof PromhiveError) || (thrown.code !== 'STORAGE_FULL' && thrown.code !== 'UNAVAILABLE')
 }
 
@@ -178,7 +178,7 @@ async function blamedFor(
         reader.close()
       }
     } catch (thrown) {
-      if (!isOfBlocks(thrown)) throw thrown
+      if (!isCausedByBlocks(thrown)) throw thrown
       damaged.push(ulid)
     }
   }

@@ -354,7 +354,7 @@ export class Endpoint {
       } catch (thrown) {
         this.#deps.metrics.failedToRead()
         this.#deps.logger.error(
-          { shard: this.#shown(shard), offset, err: messageOf(thrown) },
+          { shard: this.#displayedShard(shard), offset, err: messageOf(thrown) },
           'a record of the log cannot be read and is not sent',
         )
         if (isNew) this.#passed(shard, offset)
@@ -391,7 +391,7 @@ export class Endpoint {
   }
 
   /** The shard's number for log messages. */
-  #shown(shard: number): number {
+  #displayedShard(shard: number): number {
     return this.#deps.log.shardShown ?? shard
   }
 

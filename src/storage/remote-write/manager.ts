@@ -291,7 +291,7 @@ export class RemoteWrite implements Backlog {
   }
 
   /** The shard's number for log messages. */
-  #shown(shard: number): number {
+  #displayedShard(shard: number): number {
     return this.#deps.log.shardShown ?? shard
   }
 
@@ -302,7 +302,7 @@ export class RemoteWrite implements Backlog {
       this.#bases[shard]!.push(known)
     } catch (thrown) {
       this.#deps.logger.error(
-        { shard: this.#shown(shard), err: messageOf(thrown) },
+        { shard: this.#displayedShard(shard), err: messageOf(thrown) },
         'cannot write down what remote write needs to go on after a crash',
       )
       this.#bases[shard]!.push({ ...known, unwritten: base })
@@ -338,7 +338,7 @@ export class RemoteWrite implements Backlog {
     const everyMs = options.metadata.sendIntervalMs
     // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
     const wantsMetadata = options.metadata.send || options.mode !== 'none'
-    const beside =
+    const seriesMetadata =
       isMetadataInline && wantsMetadata
         ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs })
         : undefined
@@ -358,7 +358,7 @@ export class RemoteWrite implements Backlog {
         logger: child,
         metrics,
         userAgent,
-        metadata: beside,
+        metadata: seriesMetadata,
         typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false,
         otherShards,
         onSend,
@@ -407,7 +407,7 @@ export class RemoteWrite implements Backlog {
         const base = offset < first ? null : (unwritten ?? this.#file.readBase(shard, offset))
         if (base === null) continue
         logger.error(
-          { shard: this.#shown(shard), from: first, until: offset },
+          { shard: this.#displayedShard(shard), from: first, until: offset },
           'samples that were not sent are given up: the log is not kept any longer',
         )
         this.#metrics.droppedBacklog('lost')
@@ -506,7 +506,7 @@ export class RemoteWrite implements Backlog {
       const positions = running.endpoint.positions()
       for (const [shard, offset] of unsent) raise(positions, shard, offset + 1)
       logger.error(
-        { shards: unsent.map(([shard]) => this.#shown(shard)).join(), endpoint: redactUrl(running.key) },
+        { shards: unsent.map(([shard]) => this.#displayedShard(shard)).join(), endpoint: redactUrl(running.key) },
         `samples that could not be sent are given up: ${why}`,
       )
       this.#metrics.droppedBacklog('limit')

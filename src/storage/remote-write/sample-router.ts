@@ -57,7 +57,7 @@ export type RoutedRecord = Readonly<{
 /**
  * A record that is being sent. A receiver may refuse its samples from before `doubtfulMs`, although they are in order.
  */
-type Taking = RoutedRecord &
+type OpenRecord = RoutedRecord &
   Readonly<{ reader: ReaderState; filter: SampleFilter; doubtfulMs: number; exemplars: RecordExemplars | null }>
 
 export class SampleRouter {
@@ -93,18 +93,18 @@ export class SampleRouter {
     // A storage shard without newer samples accepts old ones. The receiver may refuse them, because it has the newer
     // samples of the other shards.
     const doubtfulMs = isUnchecked ? Infinity : batch.appendedMs - receiverBoundMs
-    const taking: Taking = { shard, offset, batch, decisions, isUnchecked, reader, filter, doubtfulMs, exemplars }
+    const record: OpenRecord = { shard, offset, batch, decisions, isUnchecked, reader, filter, doubtfulMs, exemplars }
     const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
     const unknownBefore = this.#unknown
     // The order does not depend on the options, because positions outlast a change of them.
     const order = mixedOrder(batch, reader.announced, reader.series)
     const count = length + histograms.length
     const first = order === null ? 0 : firstMixedIndex(count)
-    let newestMs = order === null ? this.#floats(taking, 0, length, 0) : -Infinity
+    let newestMs = order === null ? this.#floats(record, 0, length, 0) : -Infinity
     for (let i = order === null ? length : 0; i < count; i++) {
       const entry = order?.[i] ?? i
-      if (entry < length) newestMs = Math.max(newestMs, this.#floats(taking, entry, entry + 1, first + i))
-      else if (takesHistograms) newestMs = Math.max(newestMs, this.#histogram(taking, entry, first + i))
+      if (entry < length) newestMs = Math.max(newestMs, this.#floats(record, entry, entry + 1, first + i))
+      else if (takesHistograms) newestMs = Math.max(newestMs, this.#histogram(record, entry, first + i))
     }
     this.#rates.in += takesHistograms ? count : length
     metrics.read('samples', length)
@@ -126,15 +126,15 @@ export class SampleRouter {
   }
 
   /** The write shard for an entry; null if the entry is not sent now. */
-  #writeShardOf({ shard, offset, reader }: Taking, series: number, entry: number): WriteShard | null {
+  #writeShardOf({ shard, offset, reader }: OpenRecord, series: number, entry: number): WriteShard | null {
     const index = reader.series.hashes[series]! % reader.writeShards.length
     if (reader.reading.state !== 'following' && !isToSend(reader.reading, index, shard, offset, entry)) return null
     return reader.writeShards[index]!
   }
 
   /** Sends the floats [from, to), the first of which has `position`. Returns the time of the newest one. */
-  #floats(taking: Taking, from: number, to: number, position: number): number {
-    const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = taking
+  #floats(record: OpenRecord, from: number, to: number, position: number): number {
+    const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = record
     const { refs, times, startTimes, bits } = batch
     const { refs: known, isWide } = reader.announced
     const { series } = reader
@@ -151,7 +151,7 @@ export class SampleRouter {
         continue
       }
       const time = times[i]!
-      const timing = this.#timingOf(taking, i, one, time)
+      const timing = this.#timingOf(record, i, one, time)
       if (timing === null) continue
       if (time > newestMs) newestMs = time
       if (time < oldestMs) {
@@ -167,7 +167,7 @@ export class SampleRouter {
         this.#drop('samples', 1, why)
         continue
       }
-      const writeShard = this.#writeShardOf(taking, one, position)
+      const writeShard = this.#writeShardOf(record, one, position)
       if (writeShard === null) continue
       const isLate = timing === 'late'
       const builder = writeShard.select(timing, time, time < doubtfulMs)
@@ -201,7 +201,7 @@ export class SampleRouter {
    * records of a lost log.
    */
   #timingOf(
-    { decisions, isUnchecked, doubtfulMs, reader }: Taking,
+    { decisions, isUnchecked, doubtfulMs, reader }: OpenRecord,
     entry: number,
     series: number,
     timeMs: number,
@@ -220,20 +220,20 @@ export class SampleRouter {
   }
 
   /** Sends a histogram. Returns its time, or −Infinity if it was not stored, or is of an unknown series. */
-  #histogram(taking: Taking, entry: number, position: number): number {
-    const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = taking
+  #histogram(record: OpenRecord, entry: number, position: number): number {
+    const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = record
     const sample = batch.histograms[entry - batch.length]!
     const { ref, timeMs, startTimeMs, histogram } = sample
     const { series } = reader
     const one = (reader.announced.refs[ref] ?? 0) - 1
     if (one < 0 && !reader.announced.isWide) this.#drop('histograms', 1, 'unintentionally_dropped_series')
-    const timing = one < 0 ? null : this.#timingOf(taking, entry, one, timeMs)
+    const timing = one < 0 ? null : this.#timingOf(record, entry, one, timeMs)
     if (timing === null) return -Infinity
     const why = filter.dropsHistogram(one, sample)
     if (why !== null && why !== 'unwanted') this.#drop('histograms', 1, why)
     // A histogram that is not wanted still ends the classic series of its predecessors.
     const onlyEnds = why === 'unwanted' && timing !== 'late' && this.#classic?.has(one) === true
-    const writeShard = why === null || onlyEnds ? this.#writeShardOf(taking, one, position) : null
+    const writeShard = why === null || onlyEnds ? this.#writeShardOf(record, one, position) : null
     if (writeShard === null) return timeMs
     const isLate = timing === 'late'
     const builder = writeShard.select(timing, timeMs, timeMs < doubtfulMs)

@@ -110,13 +110,13 @@ export class AzureBucket implements Bucket {
   }
 
   /** @param verb for messages: `cannot ‹verb› azure://…`. */
-  #perform(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
-    const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
+  #perform(verb: string, request: ObjectRequest): Promise<HttpResponse> {
+    const what = `${this.name}${request.key === '' ? '' : `/${request.key}`}`
     return this.#client.run({
       verb,
       what,
-      request: asked,
-      send: () => this.#send(asked),
+      request,
+      send: () => this.#send(request),
       mend: (code, response) => this.#mend(code, response),
     })
   }
@@ -134,12 +134,12 @@ export class AzureBucket implements Bucket {
     return isSkewed
   }
 
-  async #send(asked: ObjectRequest): Promise<HttpResponse> {
-    const { method, key, headers, body } = asked
+  async #send(request: ObjectRequest): Promise<HttpResponse> {
+    const { method, key, headers, body } = request
     const { url: container, account, accountKey, signedQuery } = this.#options
     const { clock, userAgent } = this.#ports
     const url = container + (key === '' ? '' : `/${(this.#prefix + key).split('/').map(encodeURIComponent).join('/')}`)
-    const query = [queryText(asked.query), signedQuery.reveal()].filter((part) => part !== '').join('&')
+    const query = [queryText(request.query), signedQuery.reveal()].filter((part) => part !== '').join('&')
     const all: Record<string, string> = {
       ...headers,
       'user-agent': userAgent,
@@ -149,7 +149,7 @@ export class AzureBucket implements Bucket {
     const signed = { method, url: query === '' ? url : `${url}?${query}`, headers: all, bodyBytes: body?.length ?? 0 }
     if (!accountKey.isEmpty) all['authorization'] = azureSignature(signed, account, accountKey.reveal())
     else if (signedQuery.isEmpty) Object.assign(all, await this.#token())
-    return this.#client.request(requestTo(url, query, all, asked))
+    return this.#client.request(requestTo(url, query, all, request))
   }
 }
 

@@ -140,27 +140,27 @@ export class OciBucket implements Bucket {
     return this.#client.close()
   }
 
-  async #json<T>(verb: string, asked: ObjectRequest, folder?: 'u'): Promise<T> {
-    return parseJsonText(new TextDecoder().decode((await this.#perform(verb, asked, folder)).body)) as T
+  async #json<T>(verb: string, request: ObjectRequest, folder?: 'u'): Promise<T> {
+    return parseJsonText(new TextDecoder().decode((await this.#perform(verb, request, folder)).body)) as T
   }
 
   /** @param verb for messages: `cannot ‹verb› oci://…`. @param folder `o` has objects, `u` unfinished uploads. */
-  async #perform(verb: string, asked: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpResponse> {
-    const object = asked.key === '' ? '' : `/${encodeURIComponent(this.#prefix + asked.key)}`
+  async #perform(verb: string, request: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpResponse> {
+    const object = request.key === '' ? '' : `/${encodeURIComponent(this.#prefix + request.key)}`
     const url = `${await this.#bucketUrl()}/${folder}${object}`
-    const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
+    const what = `${this.name}${request.key === '' ? '' : `/${request.key}`}`
     return this.#client.run({
       verb,
       what,
-      request: asked,
-      send: () => this.#send(url, asked),
+      request,
+      send: () => this.#send(url, request),
       mend: (_, response) => this.#mend(response),
     })
   }
 
-  async #send(url: string, asked: ObjectRequest): Promise<HttpResponse> {
-    const { method, headers, body } = asked
-    const query = queryText(asked.query)
+  async #send(url: string, request: ObjectRequest): Promise<HttpResponse> {
+    const { method, headers, body } = request
+    const query = queryText(request.query)
     const signed = await this.#login.headers(
       this.#logins,
       method,
@@ -168,7 +168,7 @@ export class OciBucket implements Bucket {
       method === 'POST' ? body : undefined,
     )
     const all = { 'user-agent': this.#ports.userAgent, accept: '*/*', ...headers, ...signed }
-    return this.#client.request(requestTo(url, query, all, asked))
+    return this.#client.request(requestTo(url, query, all, request))
   }
 
   /** Buckets are in the namespace of their tenancy, which the service reports. */

@@ -144,17 +144,17 @@ export class S3Bucket implements Bucket {
   }
 
   /** @param verb for messages: `cannot ‹verb› s3://…`. */
-  #perform(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
-    const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
+  #perform(verb: string, request: ObjectRequest): Promise<HttpResponse> {
+    const what = `${this.name}${request.key === '' ? '' : `/${request.key}`}`
     const { client, mend } = this.#dialect
-    return client.run({ verb, what, request: asked, send: () => this.#send(asked), mend })
+    return client.run({ verb, what, request, send: () => this.#send(request), mend })
   }
 
-  async #send(asked: ObjectRequest): Promise<HttpResponse> {
-    const { method, key, headers = {} } = asked
+  async #send(request: ObjectRequest): Promise<HttpResponse> {
+    const { method, key, headers = {} } = request
     const { url: bucket, send } = this.#dialect
     const url = bucket() + (key === '' ? '' : (this.#prefix + key).split('/').map(encodeURIComponent).join('/'))
-    const response = await send(requestTo(url, queryText(asked.query), headers, asked))
+    const response = await send(requestTo(url, queryText(request.query), headers, request))
     // completing an upload takes long, so its status is sent first, and an error is only in the body
     const hasFailed = method === 'POST' && response.status === 200 && errorIn(response).code !== ''
     return hasFailed ? { ...response, status: 500 } : response

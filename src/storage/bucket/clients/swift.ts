@@ -198,18 +198,18 @@ export class SwiftBucket implements Bucket {
    * @param verb for messages: `cannot ‹verb› swift://…`.
    * @param path container and object; default: those of the key.
    */
-  #perform(verb: string, asked: ObjectRequest, path?: string): Promise<HttpResponse> {
-    const { key } = asked
+  #perform(verb: string, request: ObjectRequest, path?: string): Promise<HttpResponse> {
+    const { key } = request
     const what = `${this.name}${key === '' ? '' : `/${key}`}`
     const place = path ?? `${this.#options.container}${key === '' ? '' : `/${this.#prefix}${key}`}`
     const send = async (): Promise<HttpResponse> => {
       const { url, token } = await this.#access(this.#isRefused)
       this.#isRefused = false
-      const headers = { 'user-agent': this.#ports.userAgent, ...asked.headers, 'x-auth-token': token }
-      return this.#client.request(requestTo(`${url}/${encodePath(place)}`, queryText(asked.query), headers, asked))
+      const headers = { 'user-agent': this.#ports.userAgent, ...request.headers, 'x-auth-token': token }
+      return this.#client.request(requestTo(`${url}/${encodePath(place)}`, queryText(request.query), headers, request))
     }
     // A token can be revoked before it expires, so a 401 is retried with a new one
     const mend = (_: string, { status }: HttpResponse): boolean => (this.#isRefused = status === 401)
-    return this.#client.run({ verb, what, request: asked, send, mend })
+    return this.#client.run({ verb, what, request, send, mend })
   }
 }

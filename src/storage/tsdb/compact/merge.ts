@@ -74,9 +74,10 @@ export function* compactBlocks(
     }
     return meta
   } catch (thrown) {
-    const passing = thrown instanceof PromhiveError && (thrown.code === 'STORAGE_FULL' || thrown.code === 'UNAVAILABLE')
+    const isTemporary =
+      thrown instanceof PromhiveError && (thrown.code === 'STORAGE_FULL' || thrown.code === 'UNAVAILABLE')
     const damaged = sorted.filter(({ path }) => damagedFileOf(thrown)?.startsWith(`${path}/`))
-    if (!passing)
+    if (!isTemporary)
       for (const block of damaged.length > 0 ? damaged : sorted)
         block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, failed: true } })
     const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'

@@ -52,10 +52,10 @@ const everything: CardinalityScope = { matchers: [], focusLabel: '' }
  */
 export function cardinality(
   head: Head,
-  question: CardinalityRequest,
+  request: CardinalityRequest,
   shards: Uint8Array | null = null,
 ): HeadCardinality {
-  const { limit, least = {}, of, withFingerprints = false, scope = everything } = question
+  const { limit, least = {}, of, withFingerprints = false, scope = everything } = request
   const { pairs } = head
   const postings = countsOf(head, scope, shards)
   if (of !== undefined) return valuesOf(head, postings, of, scope.focusLabel)
@@ -204,7 +204,7 @@ export function byValue(a: NameCount, b: NameCount): number {
  * @returns labelPairs: the number of different pairs; null if there is only one head.
  */
 export async function cardinalityOfAll(
-  ask: (question: CardinalityRequest) => Promise<readonly HeadCardinality[]>,
+  ask: (request: CardinalityRequest) => Promise<readonly HeadCardinality[]>,
   limit: number,
 ): Promise<Cardinality & Readonly<{ labelPairs: number | null; series: number }>> {
   const first = await ask({ limit })
