@@ -78,7 +78,7 @@ export class ActorRuntime {
     const { running, messages, refused, restarts, snapshotFailures } = this.#metrics
     snapshotFailures.labels(kind)
     const taken = messages.labels(kind)
-    const turnedAway = refused.labels(kind)
+    const refusedOfKind = refused.labels(kind)
     const again = restarts.labels(kind)
     return {
       clock,
@@ -87,7 +87,7 @@ export class ActorRuntime {
       logger: logger.child({ component: kind }),
       counts: {
         messages: () => taken!.inc(),
-        refused: () => turnedAway!.inc(),
+        refused: () => refusedOfKind!.inc(),
         restarted: () => again!.inc(),
       },
       ended: (actor) => {

@@ -11,7 +11,7 @@ import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 /** The possible spacings of slots, in milliseconds. Each divides a second. */
 const steps = [500, 250, 200, 100, 50, 20, 10, 5, 2, 1] as const
 /** How many targets should share a slot. */
-const sharing = 10
+const targetsPerSlot = 10
 /** An interval has at least this number of slots, so that targets with short intervals are distributed too. */
 const slotsPerInterval = 10
 /**
@@ -38,7 +38,7 @@ export class SlotSteps {
     for (const each of this.#perMs.values()) perMs += each
     // In a hive, no rates are set, because slots must be the same on all nodes
     const most =
-      perMs > 0 ? Math.min(intervalMs / slotsPerInterval, sharing / perMs) : intervalMs / slotsPerIntervalOfHive
+      perMs > 0 ? Math.min(intervalMs / slotsPerInterval, targetsPerSlot / perMs) : intervalMs / slotsPerIntervalOfHive
     return steps.find((step) => step <= most) ?? 1
   }
 }
@@ -46,7 +46,7 @@ export class SlotSteps {
 /**
  * The next task waits at most this long for the previous one, which by then is probably just waiting for a slow target.
  */
-const aloneMs = 5
+const taskWaitMsMax = 5
 
 /** Resolves when the task is done. Must neither throw nor reject. */
 type Task = () => Promise<unknown>
@@ -102,7 +102,7 @@ export class SlotTimers {
         late.cancel()
         this.#begin(tasks)
       }
-      const late = this.#clock.after(aloneMs, next)
+      const late = this.#clock.after(taskWaitMsMax, next)
       return void task().then(next)
     }
   }

@@ -35,7 +35,7 @@ export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
   if (responders === 1) return [target]
   let owner: ReplyTarget | null = null
   const silenced = new Map<ReplyTarget, (() => void)[]>()
-  let silent = 0
+  let failures = 0
   const claim = (self: ReplyTarget): boolean => {
     if (owner === null) {
       owner = self
@@ -52,7 +52,7 @@ export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
       end: () => void (claim(self) && target.end()),
       fail(thrown) {
         // A single failure is only reported if all other responders have failed too.
-        if (owner === self || (owner === null && ++silent === responders)) target.fail(thrown)
+        if (owner === self || (owner === null && ++failures === responders)) target.fail(thrown)
       },
       room: () => (self.wanted ? target.room() : Promise.resolve()),
       onUnwanted(notify) {

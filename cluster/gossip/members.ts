@@ -92,12 +92,12 @@ export class Members {
   /** The alive and suspected members, including this one, sorted by name. */
   live(): MemberNode[] {
     return Array.from(this.#entries.values())
-      .filter(isHere)
+      .filter(isLive)
       .sort((a, b) => compareText(a.name, b.name))
   }
   get liveCount(): number {
     let count = 0
-    for (const entry of this.#entries.values()) if (isHere(entry)) count++
+    for (const entry of this.#entries.values()) if (isLive(entry)) count++
     return count
   }
   find(name: string): (MemberNode & Readonly<{ state: NodeState; incarnation: number }>) | undefined {
@@ -110,7 +110,7 @@ export class Members {
   others(most: number, which: 'alive' | 'live' = 'live', but = ''): MemberNode[] {
     const wanted = Array.from(this.#entries.values()).filter(
       (entry) =>
-        entry !== this.#self && entry.name !== but && (which === 'alive' ? entry.state === 'alive' : isHere(entry)),
+        entry !== this.#self && entry.name !== but && (which === 'alive' ? entry.state === 'alive' : isLive(entry)),
     )
     for (let i = 0; i < Math.min(most, wanted.length - 1); i++) {
       const j = i + this.#rng.below(wanted.length - i)
@@ -155,9 +155,9 @@ export class Members {
     if (node === this.#self.name) return this.#heardOfSelf(message)
     let entry = this.#entries.get(node)
     const isMoved = entry !== undefined && (entry.address.host !== address.host || entry.address.port !== address.port)
-    if (entry !== undefined && isMoved && isHere(entry)) return this.#events.conflict(node, entry.address, address)
+    if (entry !== undefined && isMoved && isLive(entry)) return this.#events.conflict(node, entry.address, address)
     if (entry !== undefined && incarnation <= entry.incarnation && !isMoved) return
-    const wasHere = entry !== undefined && isHere(entry)
+    const wasLive = entry !== undefined && isLive(entry)
     if (entry === undefined) {
       if (this.#entries.size >= membersMax) return
       entry = {
@@ -172,12 +172,12 @@ export class Members {
       }
       this.#entries.set(node, entry)
     }
-    this.#calm(entry)
-    if (wasHere && Buffer.compare(entry.meta, meta) !== 0) this.#events.updated()
+    this.#cancelSuspicion(entry)
+    if (wasLive && Buffer.compare(entry.meta, meta) !== 0) this.#events.updated()
     Object.assign(entry, { address, meta, versions: spoken, incarnation })
     this.#become(entry, 'alive')
     this.#events.broadcast(node, message)
-    if (!wasHere) this.#events.joined(entry)
+    if (!wasLive) this.#events.joined(entry)
   }
 
   /** Handles an alive message with this member's name, from another member of that name or from before a restart. */
@@ -245,8 +245,8 @@ export class Members {
   dead(message: DeadMessage): void {
     const entry = this.#entries.get(message.node)
     if (entry === undefined || message.incarnation < entry.incarnation) return
-    this.#calm(entry)
-    if (!isHere(entry)) return
+    this.#cancelSuspicion(entry)
+    if (!isLive(entry)) return
     if (entry === this.#self) return this.#leaving ? undefined : this.#refute(message.incarnation)
     this.#events.broadcast(entry.name, message)
     entry.incarnation = message.incarnation
@@ -266,16 +266,16 @@ export class Members {
   forgetDead(): void {
     const nowMs = this.#clock.monotonicMs()
     for (const entry of this.#entries.values()) {
-      if (isHere(entry) || entry === this.#self || nowMs - entry.changedMs <= deadMs) continue
+      if (isLive(entry) || entry === this.#self || nowMs - entry.changedMs <= deadMs) continue
       this.#entries.delete(entry.name)
       this.#events.forgotten(entry.name)
     }
   }
 
   close(): void {
-    for (const entry of this.#entries.values()) this.#calm(entry)
+    for (const entry of this.#entries.values()) this.#cancelSuspicion(entry)
   }
-  #calm(entry: Entry): void {
+  #cancelSuspicion(entry: Entry): void {
     entry.suspicion?.timer.cancel()
     entry.suspicion = null
   }
@@ -285,6 +285,6 @@ export class Members {
   }
 }
 
-function isHere({ state }: Entry): boolean {
+function isLive({ state }: Entry): boolean {
   return state === 'alive' || state === 'suspect'
 }

@@ -51,7 +51,7 @@ export async function openTlsWire(
   }
   const listener = await sockets.listen(at, (stream) => void receive(stream), tls.server)
   const from = printAddress(listener.address)
-  const lines = new Map<string, PacketLine>()
+  const lines = new Map<string, PacketConnection>()
   const connect = (to: NodeAddress, timeoutMs: number): Promise<Stream> =>
     sockets.connect({ ...to, timeoutMs, tls: tls.client })
 
@@ -66,7 +66,7 @@ export async function openTlsWire(
           logger.debug({ to: key, err: messageOf(thrown) }, 'Cannot send packets over TLS')
         }
         const closed = (): void => void lines.delete(key)
-        lines.set(key, (line = new PacketLine(() => connect(to, tcpTimeoutMs), failed, closed)))
+        lines.set(key, (line = new PacketConnection(() => connect(to, tcpTimeoutMs), failed, closed)))
       }
       metrics.packetsSent.inc(packet.length)
       line.send(encodeTlsFrame({ kind: 'packet', from, packet }))
@@ -91,7 +91,7 @@ export async function openTlsWire(
 }
 
 /** The connection that carries the packets to one member. Once it is broken, the next packet creates a new one. */
-class PacketLine {
+class PacketConnection {
   #isBroken = false
   readonly #waiting: Uint8Array[] = []
   readonly #failed: (thrown: unknown) => void

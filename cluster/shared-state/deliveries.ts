@@ -9,7 +9,7 @@ export type Delivery = 'delivered' | 'refused' | 'unreached'
 /** Enough for a response from a peer in the same network. */
 const briefWaitMs = 250
 /** When a link returns, addresses are resolved only once a second, so a receiver may be back before the peers. */
-const patientWaitMs = 2_000
+const longWaitMs = 2_000
 /** A connection that takes longer has probably waited for the network. */
 const slowConnectMs = 1_000
 
@@ -34,6 +34,6 @@ export class Deliveries {
     const last = this.#results.get(destination)
     const isSlow = connectMs > slowConnectMs
     if (last === 'delivered') return isSlow ? briefWaitMs : 0
-    return last === 'unreached' || isSlow ? patientWaitMs : briefWaitMs
+    return last === 'unreached' || isSlow ? longWaitMs : briefWaitMs
   }
 }

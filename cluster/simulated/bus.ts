@@ -39,7 +39,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
    * Wraps the responses from `to` back to `from`: they are delayed but stay in order, and once one is lost, so are all
    * later ones.
    */
-  const troubled = (from: string, to: string, reply: BusReply): BusReply => {
+  const withReplyFaults = (from: string, to: string, reply: BusReply): BusReply => {
     if (from === to) return reply
     let broken = false
     let queue = Promise.resolve()
@@ -90,7 +90,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
             const { from, body } = message.body as Envelope
             if (from !== name && cut(from, name)) return // a partition drops the message without an error
             const plain: BusMessage = message.transfer === undefined ? { body } : { body, transfer: message.transfer }
-            handler(plain, troubled(from, name, reply))
+            handler(plain, withReplyFaults(from, name, reply))
           },
           queue,
         )

@@ -192,11 +192,11 @@ export function unpackedHistograms(bytes: Uint8Array, reused: ReusedBuckets | nu
 
 function readSample(reader: ByteReader, reused: ReusedBuckets | null): BatchHistogram {
   return {
-    ref: readNumber(behind(reader, structures.sample)),
+    ref: readNumber(skipStructure(reader, structures.sample)),
     timeMs: readFloat(reader),
     startTimeMs: readNumber(reader),
     histogram: {
-      isFloat: readByte(behind(reader, structures.histogram)) === tag.true,
+      isFloat: readByte(skipStructure(reader, structures.histogram)) === tag.true,
       schema: readNumber(reader),
       zeroThreshold: readFloat(reader),
       zeroCount: readNumber(reader),
@@ -218,7 +218,7 @@ function readByte(reader: ByteReader): number {
 }
 
 /** Skips the id of a structure, or its definition at its first use. Returns the same reader. */
-function behind(reader: ByteReader, { id, definition }: Structure): ByteReader {
+function skipStructure(reader: ByteReader, { id, definition }: Structure): ByteReader {
   if (readByte(reader) !== id) reader.position += definition.length - 1
   return reader
 }
@@ -242,7 +242,7 @@ function readSpans(reader: ByteReader): readonly Span[] {
   reader.need(length)
   const spans = new Array<Span>(length)
   for (let i = 0; i < length; i++)
-    spans[i] = { offset: readNumber(behind(reader, structures.span)), length: readNumber(reader) }
+    spans[i] = { offset: readNumber(skipStructure(reader, structures.span)), length: readNumber(reader) }
   return spans
 }
 

@@ -64,16 +64,16 @@ export function formatOf(
       `cannot parse Content-Type ${JSON.stringify(contentType)} and no fallback_scrape_protocol for target`,
     )
   }
-  const isSecond =
+  const isOpenMetrics2 =
     mediaType === 'application/openmetrics-text' && /;\s*version\s*=\s*"?2\.0\.0(?:-rc)?"?\s*(?:;|$)/i.test(contentType)
-  if (isSecond && hasOpenMetrics2) return 'openmetrics2'
-  if (isSecond && instead === null) {
+  if (isOpenMetrics2 && hasOpenMetrics2) return 'openmetrics2'
+  if (isOpenMetrics2 && instead === null) {
     throw new PromhiveError(
       'SCRAPE',
       `received OpenMetrics 2.0 Content-Type ${JSON.stringify(contentType)}, but the openmetrics2 feature flag is not enabled and no fallback_scrape_protocol specified for target`,
     )
   }
-  const format = Object.hasOwn(formats, mediaType) && !isSecond ? formats[mediaType]! : instead
+  const format = Object.hasOwn(formats, mediaType) && !isOpenMetrics2 ? formats[mediaType]! : instead
   if (format !== null) return format
   throw new PromhiveError(
     'SCRAPE',
