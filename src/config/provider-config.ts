@@ -50,7 +50,7 @@ export const oidcConfig = struct(
   },
   {
     check(value, report) {
-      demand(value, ['issuer', 'client_id', 'client_secret_file', 'user_claim', 'groups_claim'], report)
+      requireKeys(value, ['issuer', 'client_id', 'client_secret_file', 'user_claim', 'groups_claim'], report)
       if (value.session_duration === 0) report('session_duration', 'a session must last longer than 0s')
       return checkHttpClient(value, report)
     },
@@ -71,7 +71,7 @@ export const jwtConfig = struct(
   },
   {
     check(value, report) {
-      demand(value, ['issuer', 'user_claim', 'groups_claim'], report)
+      requireKeys(value, ['issuer', 'user_claim', 'groups_claim'], report)
       return checkHttpClient(value, report)
     },
   },
@@ -79,7 +79,7 @@ export const jwtConfig = struct(
 /** An entry of `jwt`. Without audiences, it accepts no token. */
 export type JwtConfig = ValueOf<typeof jwtConfig>
 
-function demand<V>(value: V, keys: readonly (keyof V & string)[], report: Report): void {
+function requireKeys<V>(value: V, keys: readonly (keyof V & string)[], report: Report): void {
   for (const key of keys) if (value[key] === '') report(null, `${key} is missing`)
 }
 

@@ -19,18 +19,18 @@ type Names = ReadonlySet<string>
 type External = Readonly<{ values: ReadonlyMap<string, string>; hidden: Names }>
 
 /** Functions that read labels, so their arguments need all external labels, whatever the enclosing expression needs. */
-const lookingAtLabels = new Set(['label_replace', 'label_join', 'sort_by_label', 'sort_by_label_desc', 'info'])
+const labelReadingFunctions = new Set(['label_replace', 'label_join', 'sort_by_label', 'sort_by_label_desc', 'info'])
 
 /**
  * Functions that read the stored sample only if their argument is a plain selector. So the labels are added around the
  * call instead of around the selector.
  */
-const readingTimes = new Set(['timestamp', 'start_timestamp'])
+const timestampFunctions = new Set(['timestamp', 'start_timestamp'])
 
 /** @param hidden names of labels that results do not get, such as replica labels. */
 export function withExternalLabels(expr: Expr, labels: Labels, hidden: Names = new Set()): Expr {
   const values = new Map(labelPairs(labels))
-  return shown(expr, new Set(values.keys()), { values, hidden })
+  return rewrite(expr, new Set(values.keys()), { values, hidden })
 }
 
 /** Rewrites matchers for the storage, so that a series without an external label matches as if it had that label. */
@@ -47,18 +47,18 @@ export function withDefaults(labels: Labels, external: Labels): Labels {
  * Rewrites an expression.
  * @param needed the external labels that its result must have.
  */
-function shown(expr: Expr, needed: Names, external: External): Expr {
+function rewrite(expr: Expr, needed: Names, external: External): Expr {
   const below = <T extends Expr | null>(one: T, names = needed): T =>
-    one === null ? one : (shown(one, names, external) as T)
+    one === null ? one : (rewrite(one, names, external) as T)
   const all = (): Names => new Set(external.values.keys())
   switch (expr.kind) {
     case 'number':
     case 'string':
       return expr
     case 'selector':
-      return labelled(stored(expr, external), needed, external)
+      return addExternalLabels(storedSelector(expr, external), needed, external)
     case 'matrix':
-      return { ...expr, selector: stored(expr.selector, external) }
+      return { ...expr, selector: storedSelector(expr.selector, external) }
     case 'subquery':
     case 'paren':
     case 'unary':
@@ -81,11 +81,11 @@ function shown(expr: Expr, needed: Names, external: External): Expr {
       }
     }
     case 'call':
-      return shownCall(expr, needed, external)
+      return rewriteCall(expr, needed, external)
   }
 }
 
-function shownCall(call: Call, needed: Names, external: External): Expr {
+function rewriteCall(call: Call, needed: Names, external: External): Expr {
   const { func } = call
   if (func === 'absent' || func === 'absent_over_time') {
     // The result of these functions has the labels of the selector's `=` matchers
@@ -93,16 +93,22 @@ function shownCall(call: Call, needed: Names, external: External): Expr {
     const asked = new Set(
       selector?.matchers.filter(({ name, kind }) => kind === '=' && external.values.has(name)).map(({ name }) => name),
     )
-    const args = call.args.map((arg) => (selector === null ? shown(arg, needed, external) : bare(arg, external)))
-    return labelled({ ...call, args }, asked, external)
+    const args = call.args.map((arg) =>
+      selector === null ? rewrite(arg, needed, external) : rewriteWithoutLabels(arg, external),
+    )
+    return addExternalLabels({ ...call, args }, asked, external)
   }
-  if (readingTimes.has(func) && selectorIn(call.args[0]) !== null)
-    return labelled({ ...call, args: call.args.map((arg) => bare(arg, external)) }, needed, external)
-  const names = lookingAtLabels.has(func) ? new Set(external.values.keys()) : needed
+  if (timestampFunctions.has(func) && selectorIn(call.args[0]) !== null)
+    return addExternalLabels(
+      { ...call, args: call.args.map((arg) => rewriteWithoutLabels(arg, external)) },
+      needed,
+      external,
+    )
+  const names = labelReadingFunctions.has(func) ? new Set(external.values.keys()) : needed
   // The second argument of info() chooses labels, not samples, so it stays unchanged
-  const args = call.args.map((arg, i) => (func === 'info' && i === 1 ? arg : shown(arg, names, external)))
+  const args = call.args.map((arg, i) => (func === 'info' && i === 1 ? arg : rewrite(arg, names, external)))
   const readsRange = call.args.some((arg) => selectorIn(arg) !== null && valueType(arg) === 'matrix')
-  return readsRange ? labelled({ ...call, args }, names, external) : { ...call, args }
+  return readsRange ? addExternalLabels({ ...call, args }, names, external) : { ...call, args }
 }
 
 /** The selector, if the argument is only a vector or range selector, perhaps in parentheses; otherwise null. */
@@ -112,13 +118,13 @@ function selectorIn(arg: Expr | undefined): VectorSelector | null {
 }
 
 /** Rewrites only the matchers of a selector, and adds no labels, so that it remains a plain selector. */
-function bare(arg: Expr, external: External): Expr {
-  if (arg.kind === 'paren') return { ...arg, expr: bare(arg.expr, external) }
-  return arg.kind === 'selector' ? stored(arg, external) : shown(arg, new Set(), external)
+function rewriteWithoutLabels(arg: Expr, external: External): Expr {
+  if (arg.kind === 'paren') return { ...arg, expr: rewriteWithoutLabels(arg.expr, external) }
+  return arg.kind === 'selector' ? storedSelector(arg, external) : rewrite(arg, new Set(), external)
 }
 
 /** Wraps an expression in one `label_replace` for each needed label, which sets the label where it is missing. */
-function labelled(expr: Expr, needed: Names, external: External): Expr {
+function addExternalLabels(expr: Expr, needed: Names, external: External): Expr {
   const { span } = expr
   return [...needed]
     .filter((name) => !external.hidden.has(name))
@@ -137,7 +143,7 @@ function textNode(value: string, span: Span): Expr {
   return { kind: 'string', span, value }
 }
 
-function stored(selector: VectorSelector, external: External): VectorSelector {
+function storedSelector(selector: VectorSelector, external: External): VectorSelector {
   return { ...selector, matchers: storedMatchers(selector.matchers, external.values) }
 }
 

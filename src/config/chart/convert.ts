@@ -47,7 +47,7 @@ export function convertValues(
       return
     }
     const own = Object.hasOwn(leftOut, path) ? { path, why: leftOut[path]! } : reason
-    if (isMap(value) && named.some((one) => path === '' || one.startsWith(`${path}.`))) {
+    if (isMap(value) && knownPaths.some((one) => path === '' || one.startsWith(`${path}.`))) {
       for (const [key, inner] of Object.entries(value)) visit(path === '' ? key : `${path}.${key}`, inner, value, own)
     } else if (!isEmptyOrOff(value)) report(own?.path ?? path, own?.why ?? 'has no counterpart')
   }
@@ -70,7 +70,7 @@ function put(values: Values, to: string | readonly string[], value: unknown): vo
   else place[last] = isMap(before) && isMap(value) ? { ...before, ...value } : value
 }
 
-const named = [...Object.keys(counterparts), ...Object.keys(leftOut)]
+const knownPaths = [...Object.keys(counterparts), ...Object.keys(leftOut)]
 
 /** Whether a value is one that the chart uses for "not set". */
 const isEmpty = (value: unknown): boolean =>

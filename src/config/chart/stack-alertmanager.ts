@@ -30,7 +30,7 @@ const stackDefaults: Values = {
   templates: ['/etc/alertmanager/config/*.tmpl'],
 }
 /** Empty values for the keys that have defaults in Promhive's chart, so that Helm does not merge those defaults in. */
-const nothing: Values = {
+const emptyDefaults: Values = {
   inhibit_rules: [],
   route: { receiver: 'null', group_by: [], routes: [] },
   receivers: [{ name: 'null' }],
@@ -51,7 +51,7 @@ export function alertmanagerConfig({
   if (typeof written !== 'string' && !isMap(written)) return null
   const { value, isComplete } = isTemplate ? expandLiterals(written) : { value: written, isComplete: true }
   const whole = isMap(value) ? mergeValues(stackDefaults, value) : readValues(value as string, 'alertmanager.yml')
-  return { config: mergeValues(nothing, withoutNulls(whole)), isComplete }
+  return { config: mergeValues(emptyDefaults, withoutNulls(whole)), isComplete }
 }
 
 /** In Helm, null removes a key. */

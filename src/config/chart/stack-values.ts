@@ -77,11 +77,18 @@ const mounts = (from: string, to: Program, folder: string): Record<string, Count
     ]),
 })
 
-const ofOperator = new Set(['prometheus', 'alertmanager', 'config-reloader', 'init-config-reloader', 'thanos-sidecar'])
+const operatorContainers = new Set([
+  'prometheus',
+  'alertmanager',
+  'config-reloader',
+  'init-config-reloader',
+  'thanos-sidecar',
+])
 /** The user's additional containers. Entries that patch a container of the operator are reported and left out. */
 function ownContainers(containers: readonly Container[], context: Context): Container[] {
   return containers.flatMap((container) => {
-    if (!ofOperator.has(container.name)) return rendered(container, `the container ${container.name}`, context) ?? []
+    if (!operatorContainers.has(container.name))
+      return rendered(container, `the container ${container.name}`, context) ?? []
     context.leaveOut(`${container.name} is a container of the operator`)
     return []
   })

@@ -77,7 +77,7 @@ export function checkAzure(value: ValueOf<typeof azureConfig>, report: Report): 
       'user_assigned_id',
       'user_assigned_id cannot be set together with storage_account_key, storage_connection_string or client_id',
     )
-  const place = connected(connection)
+  const place = parseConnection(connection)
   if (!connection.isEmpty && place === null)
     report('storage_connection_string', 'needs AccountName and AccountKey, or BlobEndpoint and SharedAccessSignature')
   else if (place?.account === '')
@@ -86,7 +86,7 @@ export function checkAzure(value: ValueOf<typeof azureConfig>, report: Report): 
 
 export function azureOptions(value: ValueOf<typeof azureConfig>) {
   const { storage_account: account, storage_account_key: accountKey, container, endpoint } = value
-  const place = connected(value.storage_connection_string) ?? {
+  const place = parseConnection(value.storage_connection_string) ?? {
     account,
     service: `https://${account}.${endpoint || 'blob.core.windows.net'}`,
     accountKey,
@@ -131,13 +131,13 @@ function azureRetries({
   }
 }
 
-type Connected = Readonly<{ account: string; service: string; accountKey: Secret; signedQuery: Secret }>
+type Connection = Readonly<{ account: string; service: string; accountKey: Secret; signedQuery: Secret }>
 
 /**
  * Parses a connection string from Azure's portal: `AccountName=…;AccountKey=…;EndpointSuffix=core.windows.net`. Null if
  * it is incomplete.
  */
-function connected(connection: Secret): Connected | null {
+function parseConnection(connection: Secret): Connection | null {
   const members = new Map(
     connection
       .reveal()

@@ -178,12 +178,13 @@ export function checkCos(value: ValueOf<typeof cosConfig>, report: Report): void
   if (value.endpoint === '')
     for (const name of ['bucket', 'app_id', 'region'] as const)
       if (value[name] === '') report(name, `needs ${name}, or the whole endpoint`)
-  if (value.endpoint !== '' && placeOf(value.endpoint) === null) report('endpoint', notAPlace(value.endpoint))
+  if (value.endpoint !== '' && parseEndpoint(value.endpoint) === null)
+    report('endpoint', endpointProblem(value.endpoint))
 }
 
 export function cosOptions(value: ValueOf<typeof cosConfig>): S3Options {
   // unlike the default, a configured endpoint already contains the bucket
-  const { scheme, host } = placeOf(
+  const { scheme, host } = parseEndpoint(
     value.endpoint || `${value.bucket}-${value.app_id}.cos.${value.region}.myqcloud.com`,
   )!
   const region = value.region || (/\.cos\.([a-z0-9-]+)\./.exec(host)?.[1] ?? '')
@@ -216,7 +217,7 @@ export function ossOptions({
   access_key_id: id,
   access_key_secret: secret,
 }: ValueOf<typeof ossConfig>): S3Options {
-  const { scheme, host } = placeOf(endpoint)!
+  const { scheme, host } = parseEndpoint(endpoint)!
   const region = /^oss-([a-z0-9-]+?)(-internal)?\./.exec(host)?.[1] ?? ''
   return compatibleOptions(
     { name: `oss://${bucket}`, url: `${scheme}://${bucket}.${host}/` },
@@ -244,7 +245,7 @@ export function bosOptions({
   access_key: id,
   secret_key: secret,
 }: ValueOf<typeof bosConfig>): S3Options {
-  const { scheme, host } = placeOf(endpoint)!
+  const { scheme, host } = parseEndpoint(endpoint)!
   const region = /^([a-z]+)\.bcebos\.com$/.exec(host)?.[1] ?? ''
   // Baidu serves S3's protocol on a separate host, whose name has the prefix `s3.`
   const place = { name: `bos://${bucket}`, url: `${scheme}://${region === '' ? host : `s3.${host}`}/${bucket}/` }
@@ -267,7 +268,7 @@ export function checkObs(value: ValueOf<typeof obsConfig>, report: Report): void
 }
 
 export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsConfig>): S3Options {
-  const { scheme, host } = placeOf(endpoint)!
+  const { scheme, host } = parseEndpoint(endpoint)!
   const region = /^obs\.([a-z0-9-]+)\./.exec(host)?.[1] ?? ''
   const place = { name: `obs://${bucket}`, url: `${scheme}://${bucket}.${host}/` }
   return compatibleOptions(
@@ -278,21 +279,21 @@ export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsCon
   )
 }
 
-type Place = Readonly<{ scheme: string; host: string }>
+type Endpoint = Readonly<{ scheme: string; host: string }>
 
 /** Null if the text is neither a host nor a URL without a path. */
-function placeOf(endpoint: string): Place | null {
+function parseEndpoint(endpoint: string): Endpoint | null {
   const [, scheme = 'https', host] =
     /^(?:(https?):\/\/)?((?:[^/\s:]+|\[[\da-fA-F:.]+\])(?::\d+)?)\/?$/.exec(endpoint) ?? []
   return host === undefined ? null : { scheme, host }
 }
 
-const notAPlace = (endpoint: string): string =>
+const endpointProblem = (endpoint: string): string =>
   `${quote(redactUrl(endpoint))} is neither a host nor a URL without a path`
 
 function checkNamed({ bucket, endpoint }: Readonly<{ bucket: string; endpoint: string }>, report: Report): void {
   if (bucket === '') report('bucket', 'missing')
-  if (placeOf(endpoint) === null) report('endpoint', endpoint === '' ? 'missing' : notAPlace(endpoint))
+  if (parseEndpoint(endpoint) === null) report('endpoint', endpoint === '' ? 'missing' : endpointProblem(endpoint))
 }
 
 function checkKeys(value: Readonly<{ access_key: string; secret_key: Secret }>, report: Report): void {

@@ -16,7 +16,7 @@ type Wanted = Readonly<{ resource: Resource; binding: Binding | null }>
 const timeoutMs = 10_000
 const retryMs = 30_000
 /** Longest wait of a node before it writes, so that the nodes do not write at the same time. */
-const turnsMs = 5_000
+const staggerMsMax = 5_000
 const messageCharactersMax = 1000
 /** Up to release 0.7, all installations used this field manager. */
 const olderManager = 'promhive'
@@ -68,7 +68,7 @@ export class Bindings {
     this.#writing = true
     const { signal } = this.#stopped
     while (this.#wanted.size > 0 && !signal.aborted) {
-      await pause(clock, crc32c(utf8Bytes(reporter)) % turnsMs, signal)
+      await pause(clock, crc32c(utf8Bytes(reporter)) % staggerMsMax, signal)
       for (const [id, wanted] of this.#wanted) {
         if (signal.aborted) return
         if ((await this.#apply(wanted)) === 'retry') await pause(clock, retryMs, signal)

@@ -67,7 +67,7 @@ export function serviceMonitorJobs(
       if (prometheus.arbitraryFSAccessThroughSMs?.deny === true) refuseFiles(endpoint)
       const rules = [
         keepJobName,
-        ...selecting(spec, 'service'),
+        ...selectionRules(spec, 'service'),
         ...portRules(endpoint, `${meta}_port_name`),
         addressOf('Node', 'node'),
         addressOf('Pod', 'pod'),
@@ -87,7 +87,7 @@ export function serviceMonitorJobs(
         ...endpointSection(endpoint, scrapeClass, prometheus, assets),
         kubernetes_sd_configs: [
           kubernetesSection(role, spec.namespaceSelector, resource, settings, {
-            ...attached(spec, scrapeClass),
+            ...attachMetadataSection(spec, scrapeClass),
             ...roleSelectors(spec.selectorMechanism, spec.selector ?? {}, [role, 'service']),
           }),
         ],
@@ -110,7 +110,7 @@ export function podMonitorJobs(
       const rules = [
         keepJobName,
         ...(endpoint.filterRunning === false ? [] : [dropFinished]),
-        ...selecting(spec, 'pod'),
+        ...selectionRules(spec, 'pod'),
         ...portRules(endpoint, '__meta_kubernetes_pod_container_port_name'),
         copy('__meta_kubernetes_namespace', 'namespace'),
         copy('__meta_kubernetes_pod_container_name', 'container'),
@@ -125,7 +125,7 @@ export function podMonitorJobs(
         ...endpointSection(endpoint, scrapeClass, settings.prometheus, assets),
         kubernetes_sd_configs: [
           kubernetesSection('pod', spec.namespaceSelector, resource, settings, {
-            ...attached(spec, scrapeClass),
+            ...attachMetadataSection(spec, scrapeClass),
             ...roleSelectors(spec.selectorMechanism, spec.selector ?? {}, ['pod']),
           }),
         ],
@@ -146,7 +146,7 @@ export function at(place: string, make: () => Section): JobSection {
   }
 }
 
-function selecting({ selector = {}, selectorMechanism }: MonitorSpec, resource: 'service' | 'pod'): Section[] {
+function selectionRules({ selector = {}, selectorMechanism }: MonitorSpec, resource: 'service' | 'pod'): Section[] {
   const rules = selectorRules(resource, selector)
   return selectorMechanism === 'RoleSelector' ? [] : rules
 }
@@ -170,7 +170,7 @@ function podTargetLabels({ podTargetLabels: own = [] }: MonitorSpec, { prometheu
   return [...own, ...(prometheus.podTargetLabels ?? [])].map((key) => copyGiven(podLabel(key), sanitized(key)))
 }
 
-function attached(
+function attachMetadataSection(
   { attachMetadata: own }: MonitorSpec,
   { attachMetadata: general }: Readonly<{ attachMetadata?: { node?: boolean } }>,
 ): Section {

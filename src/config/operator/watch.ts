@@ -156,7 +156,7 @@ export class Monitors {
           [`${kind}NamespaceSelector`, namespaceSelector],
         ]),
       )
-      this.#settle(spec as PrometheusSpec, '')
+      this.#applySettings(spec as PrometheusSpec, '')
     }
   }
 
@@ -307,7 +307,7 @@ export class Monitors {
       if (spec === undefined)
         this.#problems.set('', { kind: 'Prometheus', namespace, message: `${id} does not exist: nothing is selected` })
       else this.#problems.delete('')
-      this.#settle(spec ?? {}, namespace)
+      this.#applySettings(spec ?? {}, namespace)
     }
     const path = `apis/monitoring.coreos.com/v1/namespaces/${encodeURIComponent(namespace)}/prometheuses`
     const collection = this.#list<PrometheusSpec>('Prometheus', namespace, path, {
@@ -321,7 +321,7 @@ export class Monitors {
     })
   }
 
-  #settle(prometheus: PrometheusSpec, namespace: string): void {
+  #applySettings(prometheus: PrometheusSpec, namespace: string): void {
     const { kubeconfigFile } = this.#options
     this.#settings = { prometheus, namespace, access: kubeconfigFile === '' ? {} : { kubeconfig_file: kubeconfigFile } }
     const selectors = monitorKinds.map((kind) => selectionOf(kind, this.#settings!)?.namespaces ?? {})

@@ -159,7 +159,7 @@ function evaluate(
     // Like Prometheus: the name is looked up after it was removed, so it is empty unless names are removed later
     const name = delayed ? metricName(labels) : ''
     const same = twin.get(row)
-    for (const { labels: label, labelsVary, native: native_ } of evaluations) {
+    for (const { labels: label, labelsVary, native: evaluateNative } of evaluations) {
       let target = -1
       for (let k = 0; k < steps; k++) {
         if (presence[row * steps + k] !== histogramSample) continue
@@ -172,7 +172,7 @@ function evaluate(
         }
         const histogram = input.histograms![row]![k]!
         budget.tick(histogram.positiveBuckets.length + histogram.negativeBuckets.length + 16)
-        const value = native_(histogram, k, name)
+        const value = evaluateNative(histogram, k, name)
         if (target < 0 || labelsVary) target = out.row(label(labels, k))
         out.set(target, k, value)
       }
@@ -181,13 +181,13 @@ function evaluate(
   for (const group of classic) {
     const name = delayed ? metricName(group.labels) : ''
     const clash = clashes.get(group)
-    for (const { labels: label, labelsVary, classic: classic_ } of evaluations) {
+    for (const { labels: label, labelsVary, classic: evaluateClassic } of evaluations) {
       let target = -1
       for (let k = 0; k < steps; k++) {
         budget.tick(group.rows.length * 2)
         if (clash !== undefined && clash[k] === 1) continue
         if (!argument.gather(group, k, buckets)) continue
-        const value = classic_(buckets, k, name)
+        const value = evaluateClassic(buckets, k, name)
         if (target < 0 || labelsVary) target = out.row(label(group.labels, k))
         out.set(target, k, value)
       }

@@ -60,7 +60,7 @@ export class ClassicBuckets {
     if (phi < 0) return -Infinity
     if (phi > 1) return Infinity
     if (bounds[length - 1] !== Infinity) return NaN
-    this.#mend()
+    this.#makeMonotonic()
     if (length < 2) return NaN
     const observations = counts[length - 1]!
     if (observations === 0) return NaN
@@ -88,7 +88,7 @@ export class ClassicBuckets {
    * Counts must not fall while bounds rise. Tiny differences are rounding errors and are ignored; others are corrected
    * and recorded.
    */
-  #mend(): void {
+  #makeMonotonic(): void {
     this.minBucket = Infinity
     this.maxBucket = -Infinity
     this.maxDiff = 0

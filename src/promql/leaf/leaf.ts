@@ -239,7 +239,7 @@ function selectHintsOf(leaf: Leaf, isClassic: boolean) {
   const { steps } = leaf.grid
   const newestOnly = work.kind === 'lookback' && work.mode !== 'smoothed' && (steps === 1 || leaf.fixedMs !== null)
   const inAnyOrder = work.kind !== 'raw' && !keepsRows(leaf)
-  const names = inAnyOrder ? namesLookedAt(leaf) : null
+  const names = inAnyOrder ? neededLabels(leaf) : null
   const countsOnly = work.kind === 'range' && steps === 1 && !isClassic && countingFunctions.has(work.call.func)
   const summary = isClassic ? null : summaryKindOf(leaf)
   // Conversion to classic histograms and `statsOnly` need earlier samples, which may lie between the windows
@@ -379,7 +379,7 @@ class LeafRows {
     this.#vector = startVector(grid.steps, rows, budget)
 
     // If only some labels are read, several series share one label set
-    const isShared = !this.#keepsRows && namesLookedAt(leaf) !== null
+    const isShared = !this.#keepsRows && neededLabels(leaf) !== null
     this.#accumulators = aggregates.map((aggregate) =>
       isRanking(aggregate)
         ? null
@@ -567,7 +567,7 @@ function keepsRows({ wantsVector, aggregates }: Leaf): boolean {
 }
 
 /** Names of the labels that grouping and annotations need; null if they need all labels. */
-function namesLookedAt({ aggregates }: Leaf): readonly string[] | null {
+function neededLabels({ aggregates }: Leaf): readonly string[] | null {
   if (aggregates.some(({ without }) => without)) return null
   return ['__name__', '__type__', '__unit__', ...aggregates.flatMap(({ grouping }) => grouping)]
 }

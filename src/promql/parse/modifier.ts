@@ -17,7 +17,7 @@ export function parseBrackets(tokens: TokenStream, expr: Expr): Expr {
   const problem = rangeProblem(expr)
   if (problem !== null) tokens.problem({ from: open.from, to: close.to }, problem)
   const span = { from: expr.span.from, to: close.to }
-  return { kind: 'matrix', span, selector: expr.kind === 'selector' ? expr : nothing(expr.span), range }
+  return { kind: 'matrix', span, selector: expr.kind === 'selector' ? expr : placeholderSelector(expr.span), range }
 }
 
 function rangeProblem(expr: Expr): string | null {
@@ -27,7 +27,7 @@ function rangeProblem(expr: Expr): string | null {
 }
 
 /** A placeholder for an expression that cannot have a range. The caller has recorded that problem. */
-function nothing(span: Span): VectorSelector {
+function placeholderSelector(span: Span): VectorSelector {
   return { kind: 'selector', span, name: '', matchers: [], offset: null, at: null, anchored: false, smoothed: false }
 }
 

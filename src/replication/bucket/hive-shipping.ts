@@ -25,8 +25,8 @@ export const uploadDelayFraction = 7 / 12
  * Another node takes over when a due window has waited this long and uploads have made no progress. Each rank adds to
  * the wait.
  */
-const patienceMs = 30 * 60_000
-const patienceByRankMs = 10 * 60_000
+const baseWaitMs = 30 * 60_000
+const waitPerRankMs = 10 * 60_000
 
 export class HiveShipping {
   readonly #deps: HiveShippingDependencies
@@ -51,7 +51,7 @@ export class HiveShipping {
     if (isOwn()) this.#hasTakenOver = false
     if (isOwn() || this.#hasTakenOver) return true
 
-    const waitMs = patienceMs + rank() * patienceByRankMs
+    const waitMs = baseWaitMs + rank() * waitPerRankMs
     const isStalled = clock.nowMs() - this.#progressMs > waitMs
     this.#hasTakenOver = isStalled && (await shipping.isOverdue(waitMs))
     return this.#hasTakenOver

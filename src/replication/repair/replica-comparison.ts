@@ -75,7 +75,10 @@ export class ReplicaComparison {
       // this is checked again after each count
       const checkComparable = (summary: ReplicaSummary): boolean => {
         const { deletions, settled, losses } = summary
-        if (deletions !== before.deletions || keyIn(span, this.#cutoffsOf(summary)) !== keyIn(span, cutoffs))
+        if (
+          deletions !== before.deletions ||
+          cutoffsKeyIn(span, this.#cutoffsOf(summary)) !== cutoffsKeyIn(span, cutoffs)
+        )
           throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
         return (
           settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
@@ -145,11 +148,11 @@ function differences(own: ReplicaSummary, other: ReplicaSummary, cutoffs: Cutoff
     .sort((a, b) => a.startMs - b.startMs)
     .map((span) => {
       const sides = [own, other].map(({ blocks }) => blocks.filter((block) => overlaps(block, span)).map(print))
-      return { ...span, fingerprint: JSON.stringify([span, sides, keyIn(span, cutoffs)]) }
+      return { ...span, fingerprint: JSON.stringify([span, sides, cutoffsKeyIn(span, cutoffs)]) }
     })
 }
 
 /** Describes the cutoffs that affect a time range, as a string that is easy to compare. */
-function keyIn({ startMs, endMs }: TimeSpan, cutoffs: Cutoffs): string {
+function cutoffsKeyIn({ startMs, endMs }: TimeSpan, cutoffs: Cutoffs): string {
   return cutoffsKey(cutoffs, startMs, endMs + 1)
 }
