@@ -47,7 +47,7 @@ const apartKinds: readonly FaultKind[] = [
 ]
 
 /** Faults that take NATS away from all nodes. */
-const serverlessKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage', 'a second hive is founded']
+const natsDownKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage', 'a second hive is founded']
 /** Faults that take NATS away from particular nodes. */
 const partitionKinds: readonly FaultKind[] = [
   'node is cut off from NATS',
@@ -75,7 +75,7 @@ const pairKinds: readonly FaultKind[] = [
 const waitingMs = 20_000
 
 /** Time until the result of a scrape is durable. */
-const underWayMs = 4_000
+const scrapeDurableMs = 4_000
 /** Faults that do not affect scrapes. */
 const pagingKinds: readonly FaultKind[] = [
   'an Alertmanager crashes',
@@ -257,7 +257,7 @@ function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
   let untilMs = fromMs
   for (let nextMs = fromMs + intervalMs + 1; nextMs > untilMs;) {
     untilMs = nextMs
-    nextMs = fromMs + intervalMs + 1 + takeoverMs * disturbances({ faults }, fromMs, untilMs + underWayMs)
+    nextMs = fromMs + intervalMs + 1 + takeoverMs * disturbances({ faults }, fromMs, untilMs + scrapeDurableMs)
     for (const { kind, atMs, forMs } of faults) {
       // One node reloads halfway through a rollout. As in Prometheus, a changed target then starts again at another
       // offset
@@ -317,11 +317,11 @@ export function isExcused(
       )
     const running = nodes.filter((name) => !has(name, downKinds))
     const working = running.filter((name) => !has(name, ['a node is drained']))
-    const hasNoServer = (name: string): boolean =>
-      now.some(({ kind }) => serverlessKinds.includes(kind)) || has(name, partitionKinds)
+    const lacksNats = (name: string): boolean =>
+      now.some(({ kind }) => natsDownKinds.includes(kind)) || has(name, partitionKinds)
     const isAlone = (name: string): boolean =>
       has(name, aloneKinds) || running.every((one) => one === name || has(one, aloneKinds))
-    return running.length < nodes.length && working.every((name) => hasNoServer(name) && isAlone(name))
+    return running.length < nodes.length && working.every((name) => lacksNats(name) && isAlone(name))
   }
   const seconds = Array.from({ length: (validMs + evaluationMs) / 1000 }, (_, i) => endMs! - i * 1000)
   return !isEmbedded && isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs

@@ -33,8 +33,8 @@ export type OtlpReceiverDependencies = Readonly<{
 }>
 
 const { json, protobuf } = otlpTypes
-const taken: OtlpOutcome = { status: 200, message: '', rejected: 0, retryAfterSeconds: 0 }
-const refused = (message: string): OtlpOutcome => ({ ...taken, status: 400, message })
+const accepted: OtlpOutcome = { status: 200, message: '', rejected: 0, retryAfterSeconds: 0 }
+const refused = (message: string): OtlpOutcome => ({ ...accepted, status: 400, message })
 
 export class OtlpReceiver {
   readonly #deps: OtlpReceiverDependencies
@@ -68,7 +68,7 @@ export class OtlpReceiver {
     }
     if (contentType === json && body.length > limits.otlpJsonBytesMax) {
       return {
-        ...taken,
+        ...accepted,
         status: 413,
         message: `a request in JSON may have ${limits.otlpJsonBytesMax} bytes, and this one has ${body.length}`,
       }
@@ -165,7 +165,7 @@ export class OtlpReceiver {
     }
     if (more > 0) problems.push(`and ${more} more`)
     const message = problems.join('\n')
-    const outcome = rejected === points && points > 0 ? refused(message) : { ...taken, message, rejected }
+    const outcome = rejected === points && points > 0 ? refused(message) : { ...accepted, message, rejected }
     return { ...outcome, lateRefusal }
   }
 
@@ -193,6 +193,6 @@ export class OtlpReceiver {
     const isKnown = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
     this.#deps.logger.error({ err: messageOf(thrown) }, 'Error while storing OTLP metrics')
     // not 500, because senders discard the data after that
-    return { ...taken, status: 503, message: messageOf(thrown), retryAfterSeconds: isKnown ? 5 : 30 }
+    return { ...accepted, status: 503, message: messageOf(thrown), retryAfterSeconds: isKnown ? 5 : 30 }
   }
 }

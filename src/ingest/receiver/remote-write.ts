@@ -168,29 +168,29 @@ export class WriteReceiver {
   /** Never rejects. The caller may reuse `body` as soon as the call returns. */
   receive(message: WriteMessage, body: Uint8Array, scope: Scope | null = null): Promise<WriteOutcome> {
     noteWork('remote write')
-    const second = message === 'io.prometheus.write.v2.Request'
-    const decoder: WriteDecoder = second ? this.#v2 : this.#v1
+    const isV2 = message === 'io.prometheus.write.v2.Request'
+    const decoder: WriteDecoder = isV2 ? this.#v2 : this.#v1
     try {
       this.#options.appender.admit?.()
       if (this.#replicas?.refresh() === true) this.#releaseAll()
       const { length, body: start } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
       this.#reserve(length + decodeSlackBytes)
       decodeSnappy(body, start, length, this.#memory)
-      if (!second && length > wholeBytesMax) return this.#receiveInParts(length, scope)
+      if (!isV2 && length > wholeBytesMax) return this.#receiveInParts(length, scope)
       this.#restrict(decoder, scope)
       decoder.decode(this.#memory, this.#view, length, this.#options.nowMs())
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code === 'UNAVAILABLE')
-        return Promise.resolve(this.#failed(thrown, second ? 'v2' : 'v1'))
+        return Promise.resolve(this.#failed(thrown, isV2 ? 'v2' : 'v1'))
       return Promise.resolve({
         status: 400,
         message: thrown.message,
         retryAfterSeconds: 0,
-        written: second ? nothing : null,
+        written: isV2 ? nothing : null,
       })
     }
     this.#countInvalid(decoder)
-    return second ? this.#appendV2() : this.#appendV1()
+    return isV2 ? this.#appendV2() : this.#appendV1()
   }
 
   #restrict(decoder: WriteDecoder, scope: Scope | null): void {

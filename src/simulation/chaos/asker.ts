@@ -45,8 +45,8 @@ export class Asker {
         if (asked.has(node)) continue
         asked.add(node)
         asking.push(
-          this.#retry(node, () => this.#poll(node)),
-          this.#retry(node, () => this.#request(node)),
+          this.#repeat(node, () => this.#poll(node)),
+          this.#repeat(node, () => this.#request(node)),
         )
       }
       await sleep(everyMs)
@@ -55,7 +55,7 @@ export class Asker {
   }
 
   /** Repeats a request until `stop` is called, skipping the times when the node is not running. Errors are ignored. */
-  async #retry(node: Program, request: () => Promise<void>): Promise<void> {
+  async #repeat(node: Program, request: () => Promise<void>): Promise<void> {
     while (!this.#isOver) {
       if (node.isRunning) await request().catch(() => {})
       await sleep(everyMs)

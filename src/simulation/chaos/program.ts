@@ -27,7 +27,7 @@ export class Program {
   readonly #timeline: Timeline
   readonly #children: Child[] = []
   /** Ends the timeline event of the current stop, kill or pause. */
-  #isOver: () => void = () => {}
+  #endEvent: () => void = () => {}
 
   constructor(options: ProgramOptions, network: Network, timeline: Timeline) {
     this.name = options.name
@@ -61,33 +61,33 @@ export class Program {
         throw new Error(`${name} is not ready after ${readyMsMax / 1000} s; it said in ${log}:\n${lastLines(child)}`)
       await sleep(100)
     }
-    this.#isOver()
-    this.#isOver = () => {}
+    this.#endEvent()
+    this.#endEvent = () => {}
   }
 
   /** Shuts the program down gracefully, as for an upgrade. */
   async stop(): Promise<void> {
-    this.#isOver = this.#timeline.begin(this.name, 'is stopped')
+    this.#endEvent = this.#timeline.begin(this.name, 'is stopped')
     await this.#children.at(-1)!.end()
   }
 
   /** Kills the program, like a crash. */
   async kill(): Promise<void> {
-    this.#isOver = this.#timeline.begin(this.name, 'is killed')
+    this.#endEvent = this.#timeline.begin(this.name, 'is killed')
     const child = this.#children.at(-1)!
     child.kill()
     await child.ended
   }
 
   pause(): void {
-    this.#isOver = this.#timeline.begin(this.name, 'stands still')
+    this.#endEvent = this.#timeline.begin(this.name, 'stands still')
     this.#children.at(-1)!.signal('SIGSTOP')
   }
 
   resume(): void {
     this.#children.at(-1)!.signal('SIGCONT')
-    this.#isOver()
-    this.#isOver = () => {}
+    this.#endEvent()
+    this.#endEvent = () => {}
   }
 
   /** Kills the program for good, without a graceful shutdown, because it may be paused or unable to shut down. */

@@ -27,8 +27,8 @@ function after(delayMs: number, task: () => void): Timer {
   }
   let piece: Timer
   const wait = (leftMs: number): void => {
-    const nowMs = Math.min(leftMs, nodeDelayMsMax)
-    piece = after(nowMs, () => (leftMs > nowMs ? wait(leftMs - nowMs) : task()))
+    const pieceMs = Math.min(leftMs, nodeDelayMsMax)
+    piece = after(pieceMs, () => (leftMs > pieceMs ? wait(leftMs - pieceMs) : task()))
   }
   wait(delayMs)
   return { cancel: () => piece.cancel() }

@@ -80,7 +80,7 @@ const dedicatedMeta = (server: Server): Meta => ({
   name: server.name,
 })
 
-const vpMeta = (server: Server): Meta => ({
+const vpsMeta = (server: Server): Meta => ({
   offer: server.model?.offer,
   model_vcore: server.model?.vcore ?? 0,
   maximum_additional_ip: server.model?.maximumAdditionnalIp ?? 0,
@@ -164,7 +164,7 @@ function addressesOf(list: readonly string[]): Ips {
 function targetOf(server: Server, service: OvhcloudDiscovery['service'], ips: Ips): Labels {
   const meta =
     service === 'vps'
-      ? { ...vpMeta(server), datacenter: `[${(server.model?.datacenter ?? []).join(' ')}]` }
+      ? { ...vpsMeta(server), datacenter: `[${(server.model?.datacenter ?? []).join(' ')}]` }
       : dedicatedMeta(server)
   const target = targetLabels(`__meta_ovhcloud_${service}_`, ips.ipv4 || ips.ipv6, meta, ips)
   return merged(target, labelsFrom([['instance', server.name ?? '']]))
