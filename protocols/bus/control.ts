@@ -18,6 +18,7 @@ import type {
   TargetSelection,
 } from './status.ts'
 import type { MetricUseRow } from './metric-use.ts'
+import type { CostEntry, CostTableRequest } from './query-costs.ts'
 import type { ReplicaStatus } from '../http/cluster-responses.ts'
 import type { HistoryWork } from '../http/history-responses.ts'
 import type { Labels } from '../../src/core/model/labels.ts'
@@ -102,6 +103,8 @@ export const channels = {
   historyWork: channel<null, readonly HistoryWork[]>('history.work'),
   /** Only members of a hive answer, since release 0.9. */
   metricUse: channel<null, readonly MetricUseRow[]>('metrics.use'),
+  /** Only members of a hive answer, since release 0.10. */
+  queryCosts: channel<CostTableRequest, readonly CostEntry[]>('queries.costs'),
 } as const
 
 /**

@@ -73,6 +73,8 @@ export const firstFormats = {
   blindSpots: 8,
   /** `join` refuses a machine with old samples, because such a node applies retention rules to imports at once. */
   arrivals: 8,
+  /** The costs of queries lack those that such a node has received, and have a warning. */
+  queryCosts: 8,
 } as const
 export type Capability = keyof typeof firstFormats
 

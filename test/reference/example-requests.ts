@@ -69,6 +69,7 @@ async function queries(ask: Ask): Promise<void> {
   const end = Math.floor(Date.now() / 1000)
   await ask('GET /api/promhive/changes', { start: String(end - 600), end: String(end), 'match[]': 'up', limit: '1' })
   await ask('GET /api/promhive/queries')
+  await ask('GET /api/promhive/query_costs', { by: 'rule_group', limit: '1' })
   await ask('POST /api/promhive/queries/stop', { id: '999999' }, { status: 404 })
   await ask('GET /api/promhive/cardinality/growth', { focusLabel: 'job' })
   await ask('GET /api/promhive/cardinality/use', { metric: 'shop_queue_length' })

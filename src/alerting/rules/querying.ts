@@ -3,6 +3,7 @@ import type { Span } from '../../core/base/span.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
+import type { Requester } from '../../core/model/requester.ts'
 import type { TimedSamples } from './samples.ts'
 
 /** An instant vector in columns. Sample i has `histograms[i]` where that is not null, else `values[i]`. */
@@ -30,9 +31,9 @@ export type QueryOrigin = (
   | Readonly<{ httpRequest: Readonly<{ clientIP: string; method: string; path: string }> }>
   | Readonly<{ ruleGroup: Readonly<{ file: string; name: string }> }>
 ) &
-  // Not shown: the span that the query belongs to, if it is traced, and results of its group that the storage does not
-  // have yet
-  Readonly<{ span?: Span | null; unsynced?: readonly TimedSamples[] }>
+  // Not shown: the span that the query belongs to, if it is traced, results of its group that the storage does not have
+  // yet, and the client to whose costs it counts
+  Readonly<{ span?: Span | null; unsynced?: readonly TimedSamples[]; requester?: Requester | undefined }>
 
 /**
  * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a

@@ -2,6 +2,7 @@
 // The module of a command is loaded when the command runs, so that commands do not slow down each other's start.
 import { Command, Option } from 'commander'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { costGroupings, costRanges } from '../../../protocols/http/query-costs.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import type { MatchKind } from '../../core/model/matcher.ts'
@@ -301,6 +302,16 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
       .option('--limit <rows>', 'the most rows; 0 for all', '20')
       .addOption(headerOption()),
   )
+  verb(
+    parent,
+    'costs <server>',
+    'Lists who loads the server with queries, the most expensive first.',
+    (url: string, { by, range, limit, header }: CostsFlags) => run(url, { kind: 'costs', by, range, limit }, header),
+  )
+    .addOption(new Option('--by <grouping>', 'what a row stands for').choices(costGroupings).default('dashboard'))
+    .addOption(new Option('--range <duration>', 'the last hour or day').choices(costRanges).default('1h'))
+    .option('--limit <rows>', 'the most rows; 0 for all', '20')
+    .addOption(headerOption())
   verb(parent, 'analyze', 'Shows how many buckets of histograms are populated.', async (flags: AnalyzeQueryFlags) => {
     const { analyzeQuery } = await import('./query-analyze.ts')
     const server = {
@@ -319,6 +330,7 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
 }
 type AnalyzeQueryFlags = { server: string; type: string; duration: number; time: string; match: string[] }
 type RangeFlags = { start: string; end: string; step: number; match: string[] }
+type CostsFlags = { by: string; range: string; limit: string; header: Record<string, string> }
 type ChangesFlags = Omit<RangeFlags, 'step'> & { baseline: number; limit: string; header: Record<string, string> }
 
 function debugCommands(parent: Command, verb: Verb, io: ToolIo): void {

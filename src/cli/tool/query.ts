@@ -1,7 +1,8 @@
-// `query instant|range|series|labels|changes`. Source of the first four: prometheus cmd/promtool/query.go. Their values
-// are formatted as in prometheus/common's model.
+// `query instant|range|series|labels|changes|costs`. Source of the first four: prometheus cmd/promtool/query.go. Their
+// values are formatted as in prometheus/common's model.
 import { changesApi, type Changes } from '../../../protocols/http/changes.ts'
 import type { QueryData, WireBucket, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
+import { queryCostsApi, type QueryCostsData } from '../../../protocols/http/query-costs.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { escapeJson } from '../../core/base/escapes.ts'
 import { compareText, quote } from '../../core/model/labels.ts'
@@ -10,6 +11,7 @@ import type { Http } from '../../core/ports/http.ts'
 import { ApiClient, readNamedTime, secondsText, type ApiResponse, type ApiServer } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 import { changesText } from './query-changes.ts'
+import { costsText } from './query-costs.ts'
 
 export type QueryFormat = 'promql' | 'json'
 
@@ -26,6 +28,7 @@ export type QueryRequest =
       baselineMs: number
       limit: string
     }>
+  | Readonly<{ kind: 'costs'; by: string; range: string; limit: string }>
 
 export type QueryIo = CheckIo & Readonly<{ http: Http; nowMs(): number }>
 
@@ -105,6 +108,10 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
           ...request.match.map((selector): [string, string] => ['match[]', selector]),
         ])
     }
+    case 'costs': {
+      const { by, range, limit } = request
+      return (client) => client.request('GET', `/${queryCostsApi}`, Object.entries({ by, range, limit }))
+    }
     case 'series':
     case 'labels': {
       const startMs = request.start === '' ? nowMs - everMs : readNamedTime('start', request.start)
@@ -127,6 +134,7 @@ type Result = Exclude<QueryData, { resultType: 'columns' }>
 
 function promqlText(kind: QueryRequest['kind'], data: unknown): string {
   if (kind === 'changes') return changesText(data as Changes)
+  if (kind === 'costs') return costsText(data as QueryCostsData)
   if (kind === 'labels') return (data as readonly string[]).join('\n')
   if (kind === 'series') return (data as readonly Metric[]).map(labelSetText).join('\n')
   const response = data as Result
@@ -212,7 +220,7 @@ function bucketText([boundaries, lower, upper, count]: WireBucket): string {
 /** Formats JSON like Go: sorted keys, numbers without exponents, and escapes for HTML. */
 function jsonText(kind: QueryRequest['kind'], data: unknown): string {
   const value =
-    kind === 'labels' || kind === 'changes'
+    kind === 'labels' || kind === 'changes' || kind === 'costs'
       ? data
       : kind === 'series'
         ? (data as readonly Metric[]).map(sortedMetric)

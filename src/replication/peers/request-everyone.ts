@@ -9,16 +9,19 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
+import { nodeSupports, type Capability } from '../../../protocols/bus/older-members.ts'
 import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { requestPieces, servePieces } from '../../../cluster/messaging.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
+import { mergeCosts } from '../../storage/query/costs/cost-table.ts'
 import { mergeRuleGroups, mergeTargetCounts, mergeTargets, type NodeLists } from './status-merging.ts'
 
 /** Asks only this node. */
 export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 /** Asks all nodes. `onMissing` gets the name of each member whose part the response lacks. */
 export type RequestAll = <Q, A>(channel: Channel<Q, A>, request: Q, onMissing?: OnMissing) => Promise<A>
-type OnMissing = (node: string, isAlive: boolean) => void
+/** `unresponsive`: the node counts as alive, but the request has failed. `older`: its release lacks the channel. */
+type OnMissing = (node: string, absence: 'down' | 'unresponsive' | 'older') => void
 export type EveryoneDependencies = Readonly<{
   bus: Bus
   membership: NodeMembership
@@ -33,15 +36,18 @@ const pieceBytesMax = 128 << 10
 type HiveChannel<Q, Item> = Readonly<{
   channel: Channel<Q, readonly Item[]>
   merge: (lists: NodeLists<Item>) => readonly Item[]
+  /** Nodes without this capability are not asked. */
+  needs: Capability | null
 }>
 
 /** An entry of `hiveChannels`. By default, the lists are concatenated. */
 function channelEntry<Q, Item>(
   channel: Channel<Q, readonly Item[]>,
   merge = (lists: NodeLists<Item>): readonly Item[] => lists.flat(),
+  needs: Capability | null = null,
 ) {
   // The table below holds channels of different types
-  return [channel.name, { channel, merge } as HiveChannel<unknown, unknown>] as const
+  return [channel.name, { channel, merge, needs } as HiveChannel<unknown, unknown>] as const
 }
 
 /** By name: the channels on which nodes respond to each other. */
@@ -62,6 +68,7 @@ const hiveChannels = new Map([
   channelEntry(channels.shardReplicas),
   channelEntry(channels.historyWork),
   channelEntry(channels.metricUse),
+  channelEntry(channels.queryCosts, mergeCosts, 'queryCosts'),
 ])
 
 function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
@@ -124,14 +131,14 @@ export function requestEveryone({
       const hiveChannel = hiveChannels.get(channel.name)
       if (hiveChannel === undefined) return requestOwn(channel, payload)
 
-      const members = otherNodes(membership.table, membership.number)
-      const alive = members.filter(({ number }) => membership.isAlive(number))
-      for (const member of members) if (!alive.includes(member)) onMissing?.(member.name, false)
-
+      const { needs } = hiveChannel
       const own = requestOwn(hiveChannel.channel, payload)
-      const ofOthers = alive.map(({ number, name }) =>
-        requestOther(number, hiveChannel.channel, payload, () => onMissing?.(name, true)),
-      )
+      const ofOthers: Promise<readonly unknown[]>[] = []
+      for (const { number, name } of otherNodes(membership.table, membership.number)) {
+        if (!membership.isAlive(number)) onMissing?.(name, 'down')
+        else if (needs !== null && !nodeSupports(membership.table, number, needs)) onMissing?.(name, 'older')
+        else ofOthers.push(requestOther(number, hiveChannel.channel, payload, () => onMissing?.(name, 'unresponsive')))
+      }
       return hiveChannel.merge(await Promise.all([own, ...ofOthers])) as A
     },
     close() {

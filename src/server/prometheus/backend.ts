@@ -22,6 +22,7 @@ import type { MetricUseDependencies } from './metric-use-backend.ts'
 import type { BacktestDependencies } from './backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { diagnoseQuery } from './diagnosis-backend.ts'
+import { queryCostsBackend, type QueryCostsDependencies } from './query-costs-backend.ts'
 import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
@@ -34,6 +35,7 @@ export type BackendDependencies = ReadDependencies &
   BacktestDependencies &
   RulerDependencies &
   IncidentDependencies &
+  QueryCostsDependencies &
   ApiBackend['life'] &
   Pick<ApiBackend, 'appender' | 'pairs' | 'metadata' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
   Readonly<{
@@ -81,6 +83,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     life: { state: deps.state, reload: deps.reload, quit: deps.quit },
     language: queryLanguage(settings.promql),
     queries,
+    queryCosts: queryCostsBackend(deps),
     series,
     targets: targetsBackend(deps),
     rules: rulesBackend(deps),

@@ -29,7 +29,7 @@ export function consoles(deps: ConsoleDependencies): ConsolesBackend {
     get indexPath() {
       return ifUsable(() => pathExists(`${deps.templates}/index.html`)) === true ? '/consoles/index.html' : ''
     },
-    async expand(path, parameters, { clientIp: clientIP, method, path: requestPath }, signal) {
+    async expand(path, parameters, { clientIp: clientIP, method, path: requestPath, requester }, signal) {
       const bytes = readBelow(deps.templates, path)
       if (bytes === null) return null
       const text = new TextDecoder().decode(bytes)
@@ -47,6 +47,7 @@ export function consoles(deps: ConsoleDependencies): ConsolesBackend {
         answer: async (expr) => {
           const { labels, values, histograms } = await deps.query(expr, nowMs, signal, {
             httpRequest: { clientIP, method, path: requestPath },
+            requester,
           })
           return templateSamples(labels, values, histograms)
         },

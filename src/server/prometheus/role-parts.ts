@@ -168,6 +168,7 @@ export function createQueries(
     reusesSteps: flags['query.reuse-steps'],
     evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
     supportsLeafOperations: () => hiveSupports(ports.hive, 'leafOperations'),
+    scopeLabel: () => ports.scopeLabel?.() ?? '',
     quotasOf: (scope) =>
       tenantsOf(scope, ports.scopeLabel?.() ?? '')
         .map((tenant) => ({ tenant, queriesMax: limitOfTenant(loaded().tenantLimits, tenant).queriesMax }))

@@ -517,7 +517,7 @@ export class Server {
       if (everyone === null) return roles.control.request(channel, request)
       // Warns only of nodes that count as alive. The work of a dead node has moved to the others, so nothing is missing
       const warning = 'partial response: a node of the hive has not responded, so its targets and alerts are missing'
-      return everyone.request(channel, request, (_, isAlive) => isAlive && warnings?.add(warning))
+      return everyone.request(channel, request, (_, absence) => absence !== 'down' && warnings?.add(warning))
     }
 
     return {
@@ -571,6 +571,7 @@ export class Server {
         commandLine: commandLineForApi(process.argv),
       }),
       request,
+      requestAll: () => opened(this.#opened).everyone?.request ?? null,
     }
   }
 }

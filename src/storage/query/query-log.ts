@@ -86,7 +86,7 @@ function lineOf(
   { query, startMs, endMs, stepMs, error, timings, samples, origin }: LoggedQuery,
   nowMs: number,
 ): string {
-  const { span, unsynced: _, ...requester } = origin ?? {}
+  const { span, unsynced: _unsynced, requester: _requester, ...shownOrigin } = origin ?? {}
   const { queuedMs, prepareMs, evalMs, sortMs } = timings
   const evaluatedMs = prepareMs + evalMs + sortMs
   const { total, read, peak, series, perStep } = samples
@@ -119,6 +119,6 @@ function lineOf(
     },
     spanID: span?.id ?? '0000000000000000',
     traceID: span?.traceId ?? '00000000000000000000000000000000',
-    ...requester,
+    ...shownOrigin,
   })
 }

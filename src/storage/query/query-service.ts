@@ -15,6 +15,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { Span } from '../../core/base/span.ts'
 import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
+import type { Requester } from '../../core/model/requester.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { columnBuffers } from '../../promql/leaf/pack.ts'
@@ -26,6 +27,7 @@ import { RunningQueries } from './running-queries.ts'
 import { operations } from '../shards/shared/operations.ts'
 import { lowerLimits, noCostLimits, type CostLimits } from './cost-limits.ts'
 import { CostMetrics } from './cost-metrics.ts'
+import { QueryCosts } from './costs/query-costs.ts'
 import type { QueryCost } from '../../promql/engine.ts'
 import type {
   BatchResponse,
@@ -81,6 +83,8 @@ export type QueryServiceOptions = Readonly<{
   supportsLeafOperations?: () => boolean
   /** The limits of the configuration; null if the feature query-cost is off. */
   costLimits: () => CostLimits | null
+  /** The label whose values are tenants; default: none. */
+  scopeLabel?: () => string
   /** The tenants of a scope that have a limit of concurrent queries; default: none. */
   quotasOf?: (scope: readonly Matcher[]) => readonly TenantQuota[]
 }>
@@ -122,12 +126,14 @@ export type QueryInput = Readonly<{
   /** External labels that the server's own series appear to have. */
   external?: QueryRequest['external']
   ranking?: QueryRequest['ranking']
-  origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
+  origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null; requester?: Requester }>
 }>
 
 export class QueryService {
   /** Running queries of clients, without those of rules. */
   readonly running = new RunningQueries()
+  /** The totals of finished queries, with those of rules. */
+  readonly costs: QueryCosts
   readonly #options: QueryServiceOptions
   readonly #slots: QuerySlots
   /** Rules are counted separately, so that a tenant's dashboards do not delay its alerts. */
@@ -149,6 +155,7 @@ export class QueryService {
 
   constructor(options: QueryServiceOptions) {
     this.#options = options
+    this.costs = new QueryCosts(options.clock, options.scopeLabel ?? (() => ''))
     this.#slots = new QuerySlots(options.active, options.clock)
     this.#tenantSlots = { rules: new TenantSlots(options.clock), clients: new TenantSlots(options.clock) }
     const { metrics } = options
@@ -357,7 +364,7 @@ export class QueryService {
     { origin, partialResponse = true, isStreamed = false }: QueryInput,
     signal: Cancellation,
   ): Promise<T> {
-    const { clientIp: clientIP, method, path, span } = origin
+    const { clientIp: clientIP, method, path, span, requester } = origin
     const { clock } = this.#options
     const cancel = new Cancel()
     const onDisconnect = (): void => cancel.cancel()
@@ -367,7 +374,7 @@ export class QueryService {
     try {
       return await this.#run<T>(
         { ...request, partialResponse, isStreamed },
-        { httpRequest: { clientIP, method, path }, span: span ?? null },
+        { httpRequest: { clientIP, method, path }, span: span ?? null, requester },
         cancel,
       )
     } finally {
@@ -430,6 +437,7 @@ export class QueryService {
       if (!(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
         const queuedMs = queued()
         const evalMs = clock.monotonicMs() - startedMs
+        this.#recordCost(request, request.query, origin, evalMs, 0)
         this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
         if (origin?.span)
           traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), {
@@ -465,9 +473,21 @@ export class QueryService {
       this.#samplesTotal.inc(one.samples.total)
       this.#samplesRead.inc(one.samples.read)
       if (request.form !== 'cost') this.#cost?.answered(one.samples)
+      this.#recordCost(request, query, origin, one.prepareMs + one.evalMs + one.sortMs, one.samples.read)
       if (this.#options.log.isOn) this.#log({ ...request, query }, origin, null, { queuedMs, ...one }, one.samples)
       if (origin?.span) traceQuery(origin.span, query, receivedMs, clock.monotonicMs(), { queuedMs, ...one })
     }
+  }
+
+  #recordCost(
+    { form, scope }: QueryRequest,
+    query: string,
+    origin: QueryOrigin | null,
+    ms: number,
+    samples: number,
+  ): void {
+    // An estimate evaluates nothing, and would count a query with `cost=true` twice
+    if (form !== 'cost') this.costs.record({ query, origin, scope, ms, samples })
   }
 
   /**

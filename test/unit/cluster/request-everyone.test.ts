@@ -111,3 +111,30 @@ it.each([0, 1, 3000])(
     expect(request).toHaveBeenCalledTimes(moving === 0 ? 1 : 2)
   },
 )
+
+it('adds up the costs of queries, and says why the part of a node is missing', async () => {
+  const clock = simulatedClock(1e12)
+  const nats = simulatedNats(clock, seededRng(1))
+  const nodes = [1, 2, 3, 4, 5].map((number) => ({
+    number,
+    name: `n${number}`,
+    state: 'member',
+    reads: number === 3 ? 7 : 8,
+  }))
+  const entry = { key: 'k', title: '', queries: 1, ms: 2, samples: 3, missedMs: 0 }
+  const [one] = [1, 2].map((number) =>
+    requestEveryone({
+      bus: nats.connect(`n${number}`).bus,
+      membership: { number, table: { nodes }, isAlive: (other) => other !== 4 },
+      request: async () => [entry],
+      logger: silentLogger,
+    }),
+  )
+
+  const missing = {}
+  const request = { table: 'query', range: '1h' }
+  const response = one.request(channels.queryCosts, request, (node, absence) => (missing[node] = absence))
+  await clock.advance(20_000)
+  expect(await response).toEqual([{ ...entry, queries: 2, ms: 4, samples: 6 }])
+  expect(missing).toEqual({ n3: 'older', n4: 'down', n5: 'unresponsive' })
+})

@@ -135,6 +135,7 @@ export function connectToHive(
   const { control } = roles
   member.storage.serve({ obey: (order) => admin.obey(order) })
   control.handle(channels.writtenMetadata, (metric) => writtenMetadata.list(metric))
+  control.handle(channels.queryCosts, (request) => roles.queries.costs.list(request))
   control.handle(channels.shardReplicas, () => member.storage.replicas())
   control.handle(channels.historyWork, async () => (await history?.work()) ?? [])
   handleRouteChannels(control, alertmanager?.running() ?? null, member.hive.name, clock)

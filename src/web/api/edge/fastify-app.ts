@@ -13,9 +13,8 @@ import { MemoryRefusal } from './request-memory.ts'
 import { send } from './responder.ts'
 import { routesPlugin, type RouteDependencies } from './routes-plugin.ts'
 import { prefixOf, type PeerEndpoint, type Surface } from './routes.ts'
-import type { WebGuard } from './web-security.ts'
 
-export type AppDependencies = RouteDependencies & Readonly<{ guard: WebGuard; peers?: PeerEndpoint }>
+export type AppDependencies = RouteDependencies & Readonly<{ peers?: PeerEndpoint }>
 
 /** The application does not listen itself: all listeners pass their requests to its `routing`. */
 export async function buildApp(surface: Surface, dependencies: AppDependencies): Promise<FastifyInstance> {

@@ -36,6 +36,7 @@ import {
   type Route,
   type Surface,
 } from './routes.ts'
+import type { WebGuard } from './web-security.ts'
 
 declare module 'fastify' {
   /**
@@ -66,6 +67,7 @@ export type RouteDependencies = Readonly<{
   memory: ResponseMemory
   /** Limits the memory for reading and parsing requests. */
   requestPool?: RequestPool
+  guard: WebGuard
   /** Null without an access file. */
   access: AccessGuard | null
 }>
@@ -202,7 +204,7 @@ function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authoriz
     isAudited(route, request.method) ? access.audit(request, () => call(route, request)) : call(route, request)
 }
 
-function apiRequest(request: FastifyRequest, prefix: string, memory: RequestMemory): PendingRequest {
+function apiRequest(request: FastifyRequest, { prefix, guard }: ServeContext, memory: RequestMemory): PendingRequest {
   const { raw, method, cancellation, caller } = request
   const { path, query } = splitUrl(request.url)
   return Object.assign(new WithSignal(), {
@@ -217,6 +219,7 @@ function apiRequest(request: FastifyRequest, prefix: string, memory: RequestMemo
     },
     remoteAddress: unmapped(raw.socket.remoteAddress ?? ''),
     caller,
+    webUser: () => guard.userOf(raw),
     scope: null,
     audited: {},
     cancellation,
@@ -228,7 +231,7 @@ function apiRequest(request: FastifyRequest, prefix: string, memory: RequestMemo
 
 /** Calls the handler of a route and sends its response. */
 async function serve(route: Route, context: ServeContext, request: FastifyRequest, reply: FastifyReply) {
-  const { logger, memory, requestPool, prefix, authorize } = context
+  const { logger, memory, requestPool, authorize } = context
   const { raw, method, cancellation } = request
   // The client left while its password was checked. Node has discarded the body, and no later event would release the
   // handler's resources.
@@ -237,7 +240,7 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
   // Only a read stops waiting for memory when its client leaves. Alerts and samples are still wanted after that.
   const pending = apiRequest(
     request,
-    prefix,
+    context,
     new RequestMemory(requestPool, route.right === 'read' ? cancellation : undefined),
   )
   let response: Awaited<ReturnType<Handler>>

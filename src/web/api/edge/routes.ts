@@ -88,6 +88,8 @@ export type ApiRequest = Readonly<{
   remoteAddress: string
   /** Null without an access file, and on routes that are open to everybody. */
   caller: Caller | null
+  /** Without an access file: the user of the web configuration who has logged in; '' if there is none. */
+  webUser: () => string
   /**
    * The series, alerts and silences to which the request is restricted; null for all. Only routes with `forTenants` get
    * a scope.

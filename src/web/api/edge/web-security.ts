@@ -250,6 +250,12 @@ export class WebGuard {
     return given !== null && (await this.checkPassword(given.user, given.password)) === true
   }
 
+  /** The user of a request whose password `check` has accepted; '' if the web configuration has no users. */
+  userOf(request: IncomingMessage): string {
+    const user = basicCredentials(request.headers.authorization ?? '')?.user ?? ''
+    return this.hasUser(user) ? user : ''
+  }
+
   /** Whether the web configuration had this user at the last `check`. */
   hasUser(user: string): boolean {
     return Object.hasOwn(this.#users, user)

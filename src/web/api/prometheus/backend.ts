@@ -15,6 +15,7 @@ import type { DashboardsBackend } from './dashboards/read-routes.ts'
 import type { DiagnosisBackend } from './rules/diagnosis-route.ts'
 import type { IncidentsBackend } from './rules/incident-routes.ts'
 import type { EdgeOf, RequestOrigin } from './prometheus-edge.ts'
+import type { QueryCostsBackend } from './query-costs-route.ts'
 import type { QueryBackend, QueryLanguage } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend } from './series-routes.ts'
@@ -32,6 +33,7 @@ export interface ApiBackend {
   readonly life: LifeBackend
   readonly language: QueryLanguage
   readonly queries: QueryBackend
+  readonly queryCosts: QueryCostsBackend
   readonly series: SeriesBackend
   readonly targets: TargetsBackend
   readonly rules: RulesBackend

@@ -3,12 +3,20 @@ import type { WriteReceiver } from '../../../ingest/receiver/remote-write.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { MetricsRegistry } from '../../../core/base/metrics.ts'
 import type { Span } from '../../../core/base/span.ts'
+import type { Requester } from '../../../core/model/requester.ts'
 import type { ApiRequest, EdgeClock } from '../edge/routes.ts'
 import type { Notifications } from './notifications.ts'
 import type { ApiOptions } from './options.ts'
+import { requesterOf } from './requester.ts'
 
-/** The client of a request, for the query log. `path` includes the route prefix. */
-export type RequestOrigin = Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
+/** The client of a request, for the query log and the costs of queries. `path` includes the route prefix. */
+export type RequestOrigin = Readonly<{
+  clientIp: string
+  method: string
+  path: string
+  span?: Span | null
+  requester?: Requester
+}>
 
 /** The tools of the handlers; `B` is the part of the backend that they use. */
 export type EdgeOf<B> = Readonly<{
@@ -24,15 +32,13 @@ export type EdgeOf<B> = Readonly<{
   closing: AbortSignal
 }>
 
-/** The data of a request for the query log. */
-export function originOf(
-  { options }: Pick<EdgeOf<unknown>, 'options'>,
-  { remoteAddress, method, path, span }: ApiRequest,
-): RequestOrigin {
+export function originOf({ options }: Pick<EdgeOf<unknown>, 'options'>, request: ApiRequest): RequestOrigin {
+  const { remoteAddress, method, path, span } = request
   return {
     clientIp: remoteAddress,
     method,
     path: options.routePrefix === '/' ? path : options.routePrefix + path,
     span,
+    requester: requesterOf(request),
   }
 }

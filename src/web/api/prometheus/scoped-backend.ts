@@ -29,6 +29,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
   return {
     ...backend,
     queries: scopedQueries(backend.queries, scope),
+    queryCosts: (request) => backend.queryCosts({ ...request, scope }),
     series,
     targets,
     rules,

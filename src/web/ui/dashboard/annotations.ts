@@ -2,7 +2,7 @@
 import { useMemo } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../../protocols/http/dashboards/dashboards.ts'
-import { callApi, gapsIn, messageOf } from '../server/api.ts'
+import { callApi, gapsIn, messageOf, type RequestHeaders } from '../server/api.ts'
 import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'
 import type { Mark } from './marks.ts'
@@ -48,6 +48,7 @@ export function useAnnotations(
   shown: Shown,
   scope: Scope,
   scrapeMs: number,
+  headers: RequestHeaders,
 ): readonly AnnotationMarks[] {
   const rangeMs = shown.endMs - shown.startMs
   const requests = annotations.filter(isOn).map((annotation) => {
@@ -72,7 +73,7 @@ export function useAnnotations(
     Promise.all(
       requests.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
         try {
-          const { data, warnings } = await callApi<SeriesData>('api/v1/query_range', parameters, signal)
+          const { data, warnings } = await callApi<SeriesData>('api/v1/query_range', parameters, signal, headers)
           const words = {
             ...annotation,
             title: readable(annotation.title, scope),

@@ -17,6 +17,7 @@ import styles from './dashboard-grid.module.css'
 import { RowToolsSlot } from './editor-slots.ts'
 import { usePageMarks } from './page-marks.ts'
 import { Panel } from './panels/panel.tsx'
+import { headersOfDashboard } from './panel-headers.ts'
 import type { Shown } from './queries.ts'
 import { durationMs } from '../time/times.ts'
 import { readable, type Scope } from './variables/variables.ts'
@@ -89,7 +90,8 @@ export function Panels(props: PanelsProps) {
   )
   const { marks, gaps } = usePageMarks(shown, hasMarks)
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
-  const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)
+  const headers = headersOfDashboard(dashboard)
+  const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs, headers)
 
   const viewedId = viewed.replace(/^panel-/, '')
   const all = sections.flatMap((section) => section.panels)
@@ -102,6 +104,7 @@ export function Panels(props: PanelsProps) {
     shown,
     scope,
     scrapeMs,
+    headers,
     pageWidthPx: widthPx,
     marks,
     annotations,

@@ -1,6 +1,6 @@
 // Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more
 // are cancelled.
-import { callApi, type Parameters } from '../server/api.ts'
+import { callApi, type Parameters, type RequestHeaders } from '../server/api.ts'
 import type { PanelRequest } from './queries.ts'
 import type { ExemplarsData, QueryData } from '../../../../protocols/http/prometheus-responses.ts'
 
@@ -35,7 +35,11 @@ const rowsMax = '5000'
 
 const seconds = (ms: number): string => String(ms / 1000)
 
-export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<QueryResponse> {
+export function responseOf(
+  request: PanelRequest,
+  signal: AbortSignal,
+  headers: RequestHeaders,
+): Promise<QueryResponse> {
   const { kind, expr, startMs, endMs, stepMs } = request
   return kind === 'range'
     ? sharedRequest(
@@ -50,8 +54,9 @@ export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<
           columns: '1',
         },
         signal,
+        headers,
       )
-    : sharedRequest('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal)
+    : sharedRequest('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal, headers)
 }
 
 /**
@@ -65,10 +70,18 @@ export const exemplarsOf = ({ expr, startMs, endMs, stepMs }: PanelRequest, sign
     signal,
   )
 
-/** Joins an equal request, or creates one. `signal` cancels the request only if no other caller needs it. */
-function sharedRequest<T>(path: string, parameters: Parameters, signal: AbortSignal): Promise<QueryResponse<T>> {
+/**
+ * Joins an equal request, or creates one with these headers. `signal` cancels the request only if no other caller needs
+ * it.
+ */
+function sharedRequest<T>(
+  path: string,
+  parameters: Parameters,
+  signal: AbortSignal,
+  headers: RequestHeaders = {},
+): Promise<QueryResponse<T>> {
   const key = `${path} ${JSON.stringify(parameters)}`
-  const request = requests.get(key) ?? enqueue(key, path, parameters)
+  const request = requests.get(key) ?? enqueue(key, path, parameters, headers)
   request.users++
 
   return new Promise((resolve, reject) => {
@@ -91,7 +104,7 @@ function cancel(request: Request): void {
   if (at >= 0) waiting.splice(at, 1)
 }
 
-function enqueue(key: string, path: string, parameters: Parameters): Request {
+function enqueue(key: string, path: string, parameters: Parameters, headers: RequestHeaders): Request {
   const own = new AbortController()
   const { promise, resolve, reject } = Promise.withResolvers<QueryResponse<unknown>>()
   // Prevents an unhandled rejection. Each waiting panel still gets the error
@@ -99,7 +112,7 @@ function enqueue(key: string, path: string, parameters: Parameters): Request {
 
   const start = (): void => {
     running++
-    callApi<unknown>(path, parameters, own.signal)
+    callApi<unknown>(path, parameters, own.signal, headers)
       .then(({ data, warnings }) => resolve({ data, warnings }), reject)
       .finally(() => {
         running--

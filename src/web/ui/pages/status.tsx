@@ -1,5 +1,5 @@
-// /status: information about this server, its running queries and its slowest ones.
-import { AppWindow, CircleStop } from 'lucide'
+// /status: information about this server, who loads it, its running queries and its slowest ones.
+import { CircleStop } from 'lucide'
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import type { BuildInfoData, RuntimeInfoData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../../protocols/http/query-parts.ts'
@@ -12,13 +12,13 @@ import { Facts } from '../design/table.tsx'
 import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
 import { MemoryBudget } from '../parts/limits.tsx'
 import { useOrder } from '../parts/order-button.tsx'
-import { Highlighted } from '../parts/source-code.tsx'
 import { may } from '../server/caller.ts'
 import { nowMs } from '../server/clock.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { agoText, clockText, durationText, queryLink, roughly, timeText } from '../text.ts'
-import { tag } from './overview/combined-query.ts'
+import { QueryCosts } from './status/query-costs.tsx'
+import { QueryText } from './status/query-text.tsx'
 import styles from './status/server-queries.module.css'
 
 export default function StatusPage() {
@@ -74,6 +74,7 @@ export default function StatusPage() {
         )}
         {hasSamples && <MemoryBudget />}
       </div>
+      {hasSamples && <QueryCosts />}
       {hasSamples && <Queries />}
     </>
   )
@@ -99,31 +100,6 @@ function Queries() {
       {slowest.length > 0 && <h2>Slowest queries of the last hour</h2>}
       <QueryList queries={slowest} stop={null} />
     </>
-  )
-}
-
-/** The link leads to the whole query. */
-const queryLengthMax = 200
-const ownLengthMax = 50
-
-/** Queries that the pages generate are labelled and kept short, so that those of users stand out. */
-function QueryText({ query }: Readonly<{ query: string }>) {
-  if (query.includes(`"${tag}"`))
-    return (
-      <>
-        <State of="off" icon={AppWindow} isBadge>
-          Promhive UI
-        </State>{' '}
-        <code class="quiet">{query.slice(0, ownLengthMax)} …</code>
-      </>
-    )
-  return (
-    <code>
-      <Highlighted
-        text={query.length > queryLengthMax ? `${query.slice(0, queryLengthMax)} …` : query}
-        language="promql"
-      />
-    </code>
   )
 }
 

@@ -46,6 +46,8 @@ export type Envelope<T> = {
 /** A list becomes a parameter that is repeated. */
 export type Parameters = Readonly<Record<string, string | readonly string[]>>
 
+export type RequestHeaders = Readonly<Record<string, string>>
+
 export function formOf(parameters: Parameters): URLSearchParams {
   const form = new URLSearchParams()
   for (const [name, value] of Object.entries(parameters))
@@ -58,6 +60,7 @@ export async function callApi<T>(
   path: string,
   parameters: Parameters = {},
   signal?: AbortSignal,
+  headers: RequestHeaders = {},
 ): Promise<ApiResponse<T>> {
   const startMs = performance.now()
   const form = formOf(parameters).toString()
@@ -67,7 +70,11 @@ export async function callApi<T>(
 
   let response: Response
   try {
-    response = await fetch(url, { signal: signal ?? null, ...(isLong && { method: 'POST', body: formOf(parameters) }) })
+    response = await fetch(url, {
+      signal: signal ?? null,
+      headers,
+      ...(isLong && { method: 'POST', body: formOf(parameters) }),
+    })
   } catch (thrown) {
     if (signal?.aborted === true) throw thrown
     throw new ApiFailure('unreachable', unreachable)

@@ -86,6 +86,21 @@ export const queries: ApiTopic = {
       response: data(typeNamed('QueriesOfServer')),
     },
     {
+      methods: ['GET'],
+      path: '/api/promhive/query_costs',
+      right: 'read',
+      summary: 'Find who loads the server',
+      description:
+        'Lists the totals of finished queries, the most expensive first. In a hive, they cover all nodes, and ' +
+        'a warning names each node that is missing. A tenant gets only its own rows.',
+      parameters: [
+        optional('by', '`dashboard`, `caller`, `tenant`, `query` or `rule_group`. Default: `dashboard`.'),
+        optional('range', '`1h` or `1d`. Default: `1h`.'),
+        optional('limit', 'The most rows; 0 for all. Default: 20.', integer),
+      ],
+      response: data(typeNamed('QueryCostsData')),
+    },
+    {
       methods: ['POST'],
       path: '/api/promhive/queries/stop',
       right: 'admin',

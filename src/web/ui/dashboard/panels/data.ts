@@ -1,11 +1,12 @@
 // Requests the data of a panel, while it is in view, and again as time passes.
 import { useMemo } from 'preact/hooks'
 import type { PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
-import { isTransient, messageOf, gapsIn } from '../../server/api.ts'
+import { isTransient, messageOf, gapsIn, type RequestHeaders } from '../../server/api.ts'
 import { type Loaded, useLoadState } from '../../server/load.ts'
 import { useReportedAnswer } from '../editor-slots.ts'
 import type { Frame } from '../frames.ts'
 import type { Item } from '../fields.ts'
+import { headersOfPanel } from '../panel-headers.ts'
 import { requestsOf, type PanelRequest, type Shown } from '../queries.ts'
 import { responseOf } from '../requests.ts'
 import { timesFor } from '../variables/state.ts'
@@ -36,6 +37,8 @@ export type PanelInput = Readonly<{
   scrapeMs: number
   /** The values of the variables by name. */
   scope: Scope
+  /** They name the dashboard. */
+  headers: RequestHeaders
 }>
 
 /** An arbitrary fixed range. Expressions made with it change with the user's choices, but not with the time. */
@@ -43,7 +46,7 @@ const fixedRange: Shown = { startMs: 0, endMs: 3_600_000, isRelative: false }
 
 /** @param isInView panels that are not in view send no queries. */
 export function usePanelAnswer(
-  { panel, shown, time, widthPx, scrapeMs, scope }: PanelInput,
+  { panel, shown, time, widthPx, scrapeMs, scope, headers }: PanelInput,
   isInView: boolean,
 ): Loaded<PanelAnswer> {
   const requestsFor = (range: Shown, width: number) =>
@@ -57,7 +60,7 @@ export function usePanelAnswer(
   )
 
   const load = async (signal: AbortSignal): Promise<PanelAnswer> => {
-    const responses = Promise.allSettled(requests.map((one) => responseOf(one, signal)))
+    const responses = Promise.allSettled(requests.map((one) => responseOf(one, signal, headersOfPanel(headers, panel))))
     const [results, { preparedFrames }] = await Promise.all([responses, import('./prepare.ts')])
     signal.throwIfAborted()
 

@@ -27,6 +27,7 @@ import { readable, type Scope } from '../variables/variables.ts'
 import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
+import type { RequestHeaders } from '../../server/api.ts'
 
 type Props = Readonly<{
   /** The panel with its position in the grid and, if it is repeated, the variables of this copy. */
@@ -37,6 +38,8 @@ type Props = Readonly<{
   scope: Scope
   /** The scrape interval, from which the steps of queries and `$__rate_interval` follow. */
   scrapeMs: number
+  /** They name the dashboard in the panel's queries. */
+  headers: RequestHeaders
   /** Width of all 24 columns. */
   pageWidthPx: number
   zoom: PanelProps['zoom']
@@ -79,6 +82,7 @@ export function Panel(props: Props) {
     shown,
     scope: pageScope,
     scrapeMs,
+    headers,
     pageWidthPx,
     zoom,
     marks,
@@ -101,7 +105,7 @@ export function Panel(props: Props) {
   const outerPx = isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * width) / gridColumns
   const widthPx = Math.max(widthPxMin, Math.round(outerPx) - paddingPx)
 
-  const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
+  const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope, headers }, isInView)
   const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
   const isStale = loaded.answer !== null && (loaded.state === 'outdated' || isOffline) && panel.queries.length > 0
 

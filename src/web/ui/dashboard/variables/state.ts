@@ -5,7 +5,8 @@
 // such as `__from`. Gaps are the server's warnings that data is missing.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../../protocols/http/dashboards/dashboards.ts'
-import { callApi, gapsIn, isTransient, messageOf } from '../../server/api.ts'
+import { callApi, gapsIn, isTransient, messageOf, type RequestHeaders } from '../../server/api.ts'
+import { headersOfDashboard } from '../panel-headers.ts'
 import { useGaps } from '../../server/load.ts'
 import type { Shown } from '../queries.ts'
 import { stepsOf, stepVariables } from '../steps.ts'
@@ -101,6 +102,7 @@ export function useVariables(
                 shown,
                 { version, responses: cache.current },
                 controller.signal,
+                headersOfDashboard(dashboard),
               )
             } catch (thrown) {
               if (controller.signal.aborted) throw thrown
@@ -171,6 +173,7 @@ async function optionsFor(
   { startMs, endMs }: Shown,
   { version, responses }: OptionCache,
   signal: AbortSignal,
+  headers: RequestHeaders,
 ): Promise<readonly Option[]> {
   if (variable.kind === 'source') return ownSource
   if (variable.kind !== 'query') return inSettings(variable.options, scope)
@@ -183,7 +186,7 @@ async function optionsFor(
   let response = responses.get(variable.name)
   if (response?.query !== query || response.version !== version || response.gaps.length > 0) {
     try {
-      const { data, warnings } = await callApi(request.path, request.parameters, signal)
+      const { data, warnings } = await callApi(request.path, request.parameters, signal, headers)
       response = { query, version, values: request.read(data), gaps: gapsIn(warnings) }
       responses.set(variable.name, response)
     } catch (thrown) {

@@ -1,0 +1,19 @@
+// The totals of queries that a node keeps (src/storage/query/costs/), as it sends them to other nodes.
+import type { CostGrouping, CostRange } from '../http/query-costs.ts'
+
+export type CostTableName = CostGrouping | 'panel'
+export type CostTableRequest = Readonly<{ table: CostTableName; range: CostRange }>
+
+export type CostEntry = Readonly<{
+  /** What the totals belong to; see src/storage/query/costs/keys.ts. */
+  key: string
+  title: string
+  queries: number
+  ms: number
+  samples: number
+  /** The most time that the totals may lack, because the key may have been dropped before. 0 if they are exact. */
+  missedMs: number
+}>
+
+/** A list from which entries were dropped has an entry with this key. Its `missedMs` applies to all keys not listed. */
+export const unlistedKey = ''

@@ -1,0 +1,33 @@
+// The output of `query costs`: a line for each row, with the most expensive first, and below a dashboard its panels.
+import type { CostOfPanel, CostRow, QueryCostsData } from '../../../protocols/http/query-costs.ts'
+import { layOutColumns } from '../amtool/columns.ts'
+import { oneLine } from './terminal-text.ts'
+
+const panelsMax = 3
+
+export function costsText({ since, total, isApproximate, result }: QueryCostsData): string {
+  const line = ({ seconds, missedSeconds, queries, samples }: CostOfPanel, name: string): string => {
+    const percent = total.seconds === 0 ? 0 : Math.min(100, Math.round((100 * seconds) / total.seconds))
+    const time = `${missedSeconds === undefined ? '' : '>='}${seconds.toFixed(3)}`
+    return [time, `${percent}%`, queries, samples, oneLine(name)].join('\t')
+  }
+  const rows = result.flatMap((row) => [
+    line(row, nameOf(row)),
+    ...(row.panels ?? []).slice(0, panelsMax).map((panel) => line(panel, `  panel ${titled(panel)}`)),
+  ])
+
+  return [
+    rows.length === 0 ? 'No rows.' : layOutColumns(['SECONDS\tSHARE\tQUERIES\tSAMPLES\tNAME', ...rows].join('\n')),
+    `All queries since ${since.slice(0, 19)}Z: ${total.queries}, in ${total.seconds.toFixed(3)} seconds.`,
+    ...(isApproximate ? ['Cheap rows were dropped to save memory, so totals with >= may be too low.'] : []),
+  ].join('\n')
+}
+
+function nameOf(row: CostRow): string {
+  const { name, kind, file, tenant } = row
+  if (name === '' && tenant === '' && kind === undefined) return 'no tenant'
+  const details = [kind, file, tenant !== '' && tenant !== name && `tenant ${tenant}`].filter(Boolean)
+  return details.length === 0 ? titled(row) : `${titled(row)} (${details.join(', ')})`
+}
+
+const titled = ({ name, title }: CostOfPanel): string => (title === undefined ? name : `${name} "${title}"`)

@@ -1,0 +1,37 @@
+// Answers who loads the server, from the cost tables of all nodes.
+import { channels } from '../../../protocols/bus/control.ts'
+import type { CostEntry, CostTableName } from '../../../protocols/bus/query-costs.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { tenantsWithin } from '../../core/model/requester.ts'
+import type { RequestAll } from '../../replication/peers/request-everyone.ts'
+import { costReport } from '../../storage/query/costs/report.ts'
+import type { QueryService } from '../../storage/query/query-service.ts'
+import type { QueryCostsBackend } from '../../web/api/prometheus/query-costs-route.ts'
+
+export type QueryCostsDependencies = Readonly<{
+  queries: () => Pick<QueryService, 'costs'>
+  scopeLabel: () => string
+  /** Null outside a hive. */
+  requestAll: () => RequestAll | null
+}>
+
+export function queryCostsBackend({ queries, scopeLabel, requestAll }: QueryCostsDependencies): QueryCostsBackend {
+  return async ({ by, range, limit, scope }) => {
+    const isVisible = scope === undefined ? () => true : tenantsWithin(scope.matchers, scopeLabel())
+    if (isVisible === null)
+      throw new PromhiveError('FORBIDDEN', 'the costs of a tenant cannot be narrowed by extra_label or extra_filters[]')
+
+    const { costs } = queries()
+    const warnings = new Set<string>()
+    const read = async (table: CostTableName): Promise<readonly CostEntry[]> =>
+      requestAll()?.(channels.queryCosts, { table, range }, (node, absence) => {
+        // Tenants may not see the status of the hive, which includes the names of nodes
+        const who = scope === undefined ? `node ${node}` : 'a node'
+        const why = absence === 'older' ? 'runs a release before 0.10.0' : 'does not respond'
+        warnings.add(`partial response: ${who} ${why}, so the queries that it has received are missing`)
+      }) ?? costs.list({ table, range })
+
+    const report = await costReport({ by, limit, isVisible }, read)
+    return { report, sinceMs: costs.sinceMs(range), warnings: [...warnings] }
+  }
+}

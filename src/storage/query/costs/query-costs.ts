@@ -1,0 +1,123 @@
+// Adds up what this node's queries have cost, by dashboard, panel, caller, tenant, query and rule group.
+//
+// The last hour and the last day each consist of six periods and the current one. A period has one bounded table for
+// each grouping (cost-table.ts), and is dropped as a whole. report.ts turns the tables into the API's response.
+import type { CostEntry, CostTableName, CostTableRequest } from '../../../../protocols/bus/query-costs.ts'
+import type { CostRange } from '../../../../protocols/http/query-costs.ts'
+import type { QueryOrigin } from '../../../alerting/rules/querying.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
+import { boundedName, cutText, tenantText, type Requester } from '../../../core/model/requester.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { CostTable, mergeCosts } from './cost-table.ts'
+import { costKey, panelKey } from './keys.ts'
+
+export type FinishedQuery = Readonly<{
+  query: string
+  origin: QueryOrigin | null
+  scope: readonly Matcher[] | undefined
+  ms: number
+  samples: number
+}>
+
+/** Of each table in each period. */
+export const costEntriesMax = 500
+const queryCharsMax = 1_000
+const periodsPerRange = 6
+
+export class QueryCosts {
+  readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  readonly #scopeLabel: () => string
+  readonly #startedMs: number
+  readonly #ranges: Readonly<Record<CostRange, Periods>> = {
+    '1h': new Periods(3_600_000),
+    '1d': new Periods(86_400_000),
+  }
+
+  constructor(clock: Pick<Clock, 'nowMs' | 'monotonicMs'>, scopeLabel: () => string) {
+    this.#clock = clock
+    this.#scopeLabel = scopeLabel
+    this.#startedMs = clock.monotonicMs()
+  }
+
+  record({ query, origin, scope, ms, samples }: FinishedQuery): void {
+    const uptimeMs = this.#uptimeMs()
+    const ofHour = this.#ranges['1h'].current(uptimeMs)
+    const ofDay = this.#ranges['1d'].current(uptimeMs)
+    const add = (table: CostTableName, key: string, title = ''): void => {
+      ofHour[table].add(key, title, ms, samples)
+      ofDay[table].add(key, title, ms, samples)
+    }
+
+    const group = origin !== null && 'ruleGroup' in origin ? origin.ruleGroup : null
+    const { caller, tenant, dashboard } = origin?.requester ?? this.#serverAsRequester(group !== null, scope)
+    add('tenant', costKey(tenant, '', tenant))
+    add('caller', costKey(tenant, caller.kind, caller.name))
+    add('query', costKey(tenant, '', cutText(query, queryCharsMax)))
+    if (group !== null) add('rule_group', costKey(tenant, boundedName(group.file), boundedName(group.name)))
+    if (dashboard === null) return
+
+    const dashboardKey = costKey(tenant, dashboard.kind, dashboard.uid)
+    add('dashboard', dashboardKey, dashboard.title)
+    if (dashboard.panel !== '') add('panel', panelKey(dashboardKey, dashboard.panel), dashboard.panelTitle)
+  }
+
+  list({ table, range }: CostTableRequest): CostEntry[] {
+    return mergeCosts(this.#ranges[range].all(this.#uptimeMs()).map((tables) => tables[table].list()))
+  }
+
+  /** The wall time from which `list` counts. */
+  sinceMs(range: CostRange): number {
+    const uptimeMs = this.#uptimeMs()
+    return this.#clock.nowMs() - (uptimeMs - this.#ranges[range].startMs(uptimeMs))
+  }
+
+  #uptimeMs(): number {
+    return this.#clock.monotonicMs() - this.#startedMs
+  }
+
+  #serverAsRequester(isRule: boolean, scope: FinishedQuery['scope']): Requester {
+    const caller = { kind: 'server', name: isRule ? 'rules' : 'other' } as const
+    return { caller, tenant: tenantText(scope, this.#scopeLabel()), dashboard: null }
+  }
+}
+
+type Tables = Readonly<Record<CostTableName, CostTable>>
+
+/** The periods that cover the last `rangeMs`. All times are since the start of the server. */
+class Periods {
+  readonly #periodMs: number
+  /** The oldest first. Periods without queries are missing. */
+  #periods: Readonly<{ startMs: number; tables: Tables }>[] = []
+
+  constructor(rangeMs: number) {
+    this.#periodMs = rangeMs / periodsPerRange
+  }
+
+  /** The start of the oldest period that counts. */
+  startMs(nowMs: number): number {
+    return Math.max(0, Math.floor(nowMs / this.#periodMs) - periodsPerRange) * this.#periodMs
+  }
+
+  current(nowMs: number): Tables {
+    const startMs = Math.floor(nowMs / this.#periodMs) * this.#periodMs
+    if (this.#periods.at(-1)?.startMs !== startMs) {
+      this.#expire(nowMs)
+      this.#periods.push({ startMs, tables: emptyTables() })
+    }
+    return this.#periods.at(-1)!.tables
+  }
+
+  all(nowMs: number): Tables[] {
+    this.#expire(nowMs)
+    return this.#periods.map(({ tables }) => tables)
+  }
+
+  #expire(nowMs: number): void {
+    this.#periods = this.#periods.filter(({ startMs }) => startMs >= this.startMs(nowMs))
+  }
+}
+
+function emptyTables(): Tables {
+  const table = (): CostTable => new CostTable(costEntriesMax)
+  return { dashboard: table(), panel: table(), caller: table(), tenant: table(), query: table(), rule_group: table() }
+}

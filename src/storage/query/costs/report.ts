@@ -1,0 +1,68 @@
+// Turns the cost tables of a node or a hive into the rows of the API.
+import { unlistedKey, type CostEntry, type CostTableName } from '../../../../protocols/bus/query-costs.ts'
+import type { CostGrouping, CostOfPanel, CostRow, QueryCostsData } from '../../../../protocols/http/query-costs.ts'
+import { compareText } from '../../../core/model/labels.ts'
+import { isCutText } from '../../../core/model/requester.ts'
+import { partsOfKey, partsOfPanelKey } from './keys.ts'
+
+export type ReportRequest = Readonly<{
+  by: CostGrouping
+  /** The most rows; 0 for all. */
+  limit: number
+  /** Whether the rows of this tenant may be shown. Default: all may. */
+  isVisible?: (tenant: string) => boolean
+}>
+
+/** Of each dashboard. */
+const panelsMax = 10
+
+export async function costReport(
+  { by, limit, isVisible = () => true }: ReportRequest,
+  read: (table: CostTableName) => Promise<readonly CostEntry[]>,
+): Promise<Omit<QueryCostsData, 'since'>> {
+  // Every query is in exactly one entry of the tenants, so they give the total
+  const lists = await Promise.all([read(by), read('tenant'), by === 'dashboard' ? read('panel') : []])
+  const visible = (list: readonly CostEntry[]): CostEntry[] =>
+    list
+      .filter(({ key }) => key !== unlistedKey && isVisible(partsOfKey(key).tenant))
+      .sort((a, b) => b.ms - a.ms || compareText(a.key, b.key))
+  const [entries, tenants, panels] = [visible(lists[0]), visible(lists[1]), visible(lists[2])]
+
+  const sum = (field: 'queries' | 'ms' | 'samples'): number => tenants.reduce((total, one) => total + one[field], 0)
+  const panelsOf = Map.groupBy(panels, ({ key }) => partsOfPanelKey(key).dashboardKey)
+  return {
+    total: { queries: sum('queries'), seconds: secondsOf(sum('ms')), samples: sum('samples') },
+    isApproximate: lists.some((list) => list.some(({ key }) => key === unlistedKey)),
+    result: entries.slice(0, limit || undefined).map((entry) => rowOf(by, entry, panelsOf.get(entry.key) ?? [])),
+  }
+}
+
+function rowOf(by: CostGrouping, entry: CostEntry, panels: readonly CostEntry[]): CostRow {
+  const { tenant, detail, name } = partsOfKey(entry.key)
+  const row = { name, tenant, ...figuresOf(entry) }
+  switch (by) {
+    case 'dashboard':
+      return { ...row, kind: detail, panels: panels.slice(0, panelsMax).map(panelOf) }
+    case 'caller':
+      return { ...row, kind: detail }
+    case 'rule_group':
+      return { ...row, file: detail }
+    case 'query':
+      return isCutText(name) ? { ...row, isCut: true } : row
+    case 'tenant':
+      return row
+  }
+}
+
+const panelOf = (entry: CostEntry): CostOfPanel => ({ name: partsOfPanelKey(entry.key).panel, ...figuresOf(entry) })
+
+const figuresOf = ({ title, queries, ms, samples, missedMs }: CostEntry): Omit<CostOfPanel, 'name'> => ({
+  ...(title !== '' && { title }),
+  queries,
+  seconds: secondsOf(ms),
+  samples,
+  ...(missedMs > 0 && { missedSeconds: secondsOf(missedMs) }),
+})
+
+/** Rounds to microseconds. */
+const secondsOf = (ms: number): number => Math.round(ms * 1e3) / 1e6

@@ -1,0 +1,48 @@
+// The route that lists who loads the server.
+import {
+  costGroupings,
+  costRanges,
+  queryCostsApi,
+  type CostGrouping,
+  type CostRange,
+  type QueryCostsData,
+} from '../../../../protocols/http/query-costs.ts'
+import type { Scope } from '../../../core/model/scope.ts'
+import { success } from '../edge/envelope.ts'
+import type { Form } from '../edge/form.ts'
+import type { Route } from '../edge/routes.ts'
+import { invalidParameter, limitOf } from './parameters.ts'
+import { timeText } from './time-text.ts'
+
+export type QueryCostsBackend = (
+  request: Readonly<{ by: CostGrouping; range: CostRange; limit: number; scope?: Scope }>,
+) => Promise<Readonly<{ report: Omit<QueryCostsData, 'since'>; sinceMs: number; warnings: readonly string[] }>>
+
+const defaultLimit = 20
+
+export function queryCostsRoute(queryCosts: QueryCostsBackend): Route {
+  return {
+    methods: ['GET'],
+    path: `/${queryCostsApi}`,
+    right: 'read',
+    forTenants: true,
+    api: true,
+    serverOnly: true,
+    handler: async ({ form }) => {
+      const { report, sinceMs, warnings } = await queryCosts({
+        by: choiceOf(form, 'by', costGroupings),
+        range: choiceOf(form, 'range', costRanges),
+        limit: form.first('limit') === '' ? defaultLimit : limitOf(form),
+      })
+      return success({ since: timeText(Math.round(sinceMs)), ...report } satisfies QueryCostsData, warnings)
+    },
+  }
+}
+
+/** The first choice is the default. */
+function choiceOf<T extends string>(form: Form, name: string, choices: readonly T[]): T {
+  const given = form.first(name) || choices[0]
+  const choice = choices.find((one) => one === given)
+  if (choice === undefined) throw invalidParameter(name, `must be one of ${choices.join(', ')}`)
+  return choice
+}

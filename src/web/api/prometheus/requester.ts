@@ -1,0 +1,40 @@
+// Finds who has sent a request. Caller and tenant are verified, but any client can name any dashboard.
+import { panelHeaders } from '../../../../protocols/http/query-costs.ts'
+import { boundedName, tenantText, type Requester } from '../../../core/model/requester.ts'
+import type { ApiRequest } from '../edge/routes.ts'
+
+type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope' | 'header'>
+
+export function requesterOf(request: Request): Requester {
+  const tenant = tenantText(request.scope?.matchers, request.caller?.scopeLabel ?? '')
+  return { caller: callerOf(request), tenant, dashboard: dashboardOf(request) }
+}
+
+function callerOf({ caller, webUser, remoteAddress }: Request): Requester['caller'] {
+  const name = caller === null ? webUser() : caller.name
+  if (name === '') return { kind: 'address', name: remoteAddress }
+  return { kind: caller?.credential === 'token' ? 'token' : 'user', name: boundedName(name) }
+}
+
+function dashboardOf({ header }: Request): Requester['dashboard'] {
+  if (header(panelHeaders.dashboard) === '') return null
+  const text = (name: string): string => boundedName(decoded(header(name)))
+  return {
+    kind: header(panelHeaders.source) === 'promhive' ? 'promhive' : 'grafana',
+    uid: text(panelHeaders.dashboard),
+    title: text(panelHeaders.dashboardTitle),
+    panel: text(panelHeaders.panel),
+    panelTitle: text(panelHeaders.panelTitle),
+  }
+}
+
+/**
+ * Depending on its version, Grafana sends UTF-8 or percent-encodes what is not ASCII. It never encodes a percent sign,
+ * so a title such as `CPU %` must stay as it is.
+ */
+function decoded(value: string): string {
+  if (!/[%\x80-\xff]/.test(value)) return value
+  const unescaped = value.replace(/%([0-9A-F]{2})/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)))
+  const text = Buffer.from(unescaped, 'latin1').toString()
+  return text.includes('\ufffd') ? value : text
+}

@@ -1,0 +1,166 @@
+// The section of /status that lists who loads the server, with links to the panels, rules and queries.
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import {
+  queryCostsApi,
+  type CostGrouping,
+  type CostOfPanel,
+  type CostRow,
+  type QueryCostsData,
+} from '../../../../../protocols/http/query-costs.ts'
+import { remember, remembered } from '../../browser/remembered.ts'
+import { Choice, Segments } from '../../design/choices.tsx'
+import { classes } from '../../design/classes.ts'
+import { List } from '../../design/list.tsx'
+import { useParameter } from '../../navigation/address.ts'
+import { formOf } from '../../server/api.ts'
+import { useApi } from '../../server/load.ts'
+import { clockText, countText, durationText, queryLink, shortNumber, webLink } from '../../text.ts'
+import styles from './query-costs.module.css'
+import { QueryText } from './query-text.tsx'
+
+const groupings = [
+  ['dashboard', 'By dashboard'],
+  ['caller', 'By caller'],
+  ['tenant', 'By tenant'],
+  ['query', 'By query'],
+  ['rule_group', 'By rule group'],
+] as const satisfies readonly (readonly [CostGrouping, string])[]
+const ranges = [
+  ['1h', 'Last hour'],
+  ['1d', 'Last day'],
+] as const
+
+const rowsMax = 10
+const panelsMax = 3
+
+export function QueryCosts() {
+  const [by, setBy] = useParameter('by', 'dashboard')
+  const [range, setRange] = useParameter('range', '1h')
+  const data = useApi<QueryCostsData>(queryCostsApi, { by, range, limit: String(rowsMax) }, 10_000).answer?.data
+  return (
+    <section>
+      <h2>Who loads the server?</h2>
+      <div class={styles.controls}>
+        <Choice aria-label="Group the costs" value={by} choose={setBy} options={groupings} />
+        <Segments label="Range of the costs" value={range} choose={setRange} options={ranges} />
+      </div>
+      {data !== undefined && <Costs by={by} data={data} />}
+    </section>
+  )
+}
+
+function Costs({ by, data: { since, total, isApproximate, result } }: Readonly<{ by: string; data: QueryCostsData }>) {
+  // Grafana does not send its address, so the user enters it once
+  const [grafana, setGrafana] = useState(remembered('grafana') ?? '')
+  const enterGrafana = (address: string): void => {
+    remember('grafana', address || null)
+    setGrafana(address)
+  }
+
+  return (
+    <>
+      {result.length === 0 && <p class="box hint">No query has come from a {by.replace('_', ' ')}.</p>}
+      <List class={styles.costs}>
+        {result.map((row) => (
+          <li key={JSON.stringify([row.tenant, row.kind, row.file, row.name])}>
+            <CostLine cost={row} totalSeconds={total.seconds}>
+              <RowName by={by} row={row} grafana={grafana} />
+              {by !== 'tenant' && row.tenant !== '' && <Detail text={`tenant ${row.tenant}`} />}
+            </CostLine>
+            {row.panels?.slice(0, panelsMax).map((panel) => (
+              <CostLine key={panel.name} cost={panel} totalSeconds={total.seconds} isPanel>
+                <OptionalLink href={dashboardLink(row, grafana, panel)}>
+                  {panel.title ?? `Panel ${panel.name}`}
+                </OptionalLink>
+              </CostLine>
+            ))}
+          </li>
+        ))}
+      </List>
+      <p class="hint small">
+        Since {clockText(since)}, {queriesText(total.queries)} took {durationText(total.seconds * 1000)}.
+        {isApproximate && ' Cheap rows were dropped to save memory, so totals with ≥ may be too low.'}
+      </p>
+      {result.some(({ kind }) => kind === 'grafana') && (
+        <label class={classes(styles.controls, 'hint small')}>
+          Address of Grafana, for links to its panels
+          <input
+            type="url"
+            value={grafana}
+            placeholder="https://grafana.example.com"
+            onInput={(event) => enterGrafana(event.currentTarget.value)}
+          />
+        </label>
+      )}
+    </>
+  )
+}
+
+type LineProps = Readonly<{ cost: CostOfPanel; totalSeconds: number; isPanel?: boolean; children: ComponentChildren }>
+
+function CostLine({ cost: { queries, seconds, samples, missedSeconds }, totalSeconds, isPanel, children }: LineProps) {
+  const percent = totalSeconds === 0 ? 0 : Math.min(100, Math.round((100 * seconds) / totalSeconds))
+  return (
+    <div class={classes(styles.line, isPanel && styles.panel)}>
+      <b class="number" title={missedSeconds === undefined ? '' : `Up to ${durationText(missedSeconds * 1000)} more`}>
+        {missedSeconds !== undefined && '≥ '}
+        {durationText(seconds * 1000)}
+      </b>
+      <span class={styles.subject}>{children}</span>
+      <span class={styles.figures}>
+        {percent}% · {queriesText(queries)} · {shortNumber(samples, 3)} samples
+      </span>
+    </div>
+  )
+}
+
+function RowName({ by, row, grafana }: Readonly<{ by: string; row: CostRow; grafana: string }>) {
+  const { name, title, kind = '', file = '', isCut } = row
+  switch (by) {
+    case 'dashboard':
+      return (
+        <>
+          <OptionalLink href={dashboardLink(row, grafana)}>{title ?? name}</OptionalLink>
+          {kind === 'grafana' && <Detail text="in Grafana" />}
+        </>
+      )
+    case 'rule_group':
+      return (
+        <>
+          <a href={`rules?${formOf({ search: name }).toString()}`}>{name}</a>
+          <Detail text={file} />
+        </>
+      )
+    case 'query':
+      return (
+        <OptionalLink href={isCut === true ? null : queryLink(name)}>
+          <QueryText query={name} />
+        </OptionalLink>
+      )
+    case 'caller':
+      return (
+        <>
+          {name}
+          <Detail text={kind} />
+        </>
+      )
+    default:
+      return <>{name || 'No tenant'}</>
+  }
+}
+
+const OptionalLink = ({ href, children }: Readonly<{ href: string | null; children: ComponentChildren }>) =>
+  href === null ? <>{children}</> : <a href={href}>{children}</a>
+
+const Detail = ({ text }: Readonly<{ text: string }>) => <span class="quiet small"> {text}</span>
+
+const queriesText = (count: number): string => `${countText(count)} ${count === 1 ? 'query' : 'queries'}`
+
+/** Null for a dashboard in Grafana while its address is not known. */
+function dashboardLink({ kind, name: uid }: CostRow, grafana: string, panel?: CostOfPanel): string | null {
+  const view = panel === undefined ? {} : { viewPanel: panel.name }
+  if (kind === 'promhive') return `dashboard?${formOf({ uid, ...view }).toString()}`
+  if (webLink(grafana) === null) return null
+  return `${grafana.replace(/\/+$/, '')}/d/${encodeURIComponent(uid)}?${formOf(view).toString()}`
+}
