@@ -149,6 +149,8 @@ const stable = (text) =>
     .replace(/127\.0\.0\.1:\d+|promhive-test-\w+/g, 'ADDRESS')
     .replace(/\d{4}-\d\d-\d\d[T ][\d:.]+|\b\d{10}(\d{3}|\.\d+)?\b|\b\d\.\d+e\+09/g, 'TIME')
     .replace(/("evaluationTime"|"firingMs"):[\d.e-]+/g, '$1')
+    // The costs of queries depend on how often the rules have run, and how quickly
+    .replace(/"queries":\d+,"seconds":[\d.e-]+,"samples":\d+/g, 'COSTS')
     .replace(/\b[\da-f]{16}-[\da-z]{8,9}\b/g, 'INCIDENT')
     .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|"version":"[\da-f]{16,}"|\b[\dA-Z]{26}\b/g, 'ID')
 
