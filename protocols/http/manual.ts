@@ -18,7 +18,22 @@ export type ManualContents = Readonly<{ version: string; groups: readonly Manual
 export type ManualBlock =
   Readonly<{ kind: 'html'; html: string }> | Readonly<{ kind: 'code'; text: string; language: string }>
 export type ManualHeading = Readonly<{ text: string; anchor: string; depth: number }>
-export type ManualPage = Readonly<{ title: string; headings: readonly ManualHeading[]; blocks: readonly ManualBlock[] }>
+export type ManualPage = Readonly<{
+  title: string
+  headings: readonly ManualHeading[]
+  /** Empty for a page that is gone. */
+  blocks: readonly ManualBlock[]
+  /** The present addresses of sections that the page had in an earlier release, by their former anchors. */
+  moved?: Readonly<Record<string, string>>
+}>
+
+/** Where a link to this page leads instead; undefined if the page has the text. `anchor` is '' for its top. */
+export function movedLink({ blocks, moved = {} }: ManualPage, anchor: string): string | undefined {
+  if (Object.hasOwn(moved, anchor)) return moved[anchor]
+
+  // The first entry of a page that is gone is its former title
+  return blocks.length === 0 ? Object.values(moved)[0] : undefined
+}
 
 /** In the order in which a search lists them. */
 export const manualPageKinds = ['guide', 'reference', 'internals'] as const

@@ -1,4 +1,5 @@
-// `promhive/prom-client`: code for prom-client works after changing the import. docs/client.md lists the differences.
+// `promhive/prom-client`: code for prom-client works after changing the import.
+// docs/reference/client.md lists the differences.
 import { isLegacyMetricName } from '../core/model/labels.ts'
 import { MetricRegistry } from './client/registry.ts'
 import type { Instrument } from './client/metric.ts'

@@ -1,4 +1,4 @@
-// The subjects of docs/nats.md#nats-subjects, with a plain NATS client and a hive of two nodes.
+// The subjects of docs/reference/nats-subjects.md, with a plain NATS client and a hive of two nodes.
 import { connect } from '@nats-io/transport-node'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bearer, startGuarded } from '../support/access/guarded.ts'

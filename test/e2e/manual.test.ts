@@ -74,7 +74,8 @@ describe.skipIf(missing !== '')(`the manual ${missing}`, { timeout: 120_000 }, (
 
     expect(await text('manual/')).toContain('(manual?page=runbook)')
     expect(await text('manual?page=migration')).toMatch(/^# Migration/)
-    expect(await text('manual?page=nats-subjects')).toContain('## NATS subjects')
+    expect(await text('manual?page=nats-subjects')).toContain('# NATS subjects')
+    expect(await text('manual?page=dense-blocks')).toContain('## Dense blocks')
     expect((await get('manual?page=none')).status).toBe(404)
     expect((await get('manual?page=../../../../README')).status).toBe(404)
     expect((await fetch(`${urls[program]}/manual/search.json`)).status).toBe(401)
@@ -120,6 +121,18 @@ describe.skipIf(missing !== '')(`the manual ${missing}`, { timeout: 120_000 }, (
 
     await page.goto(`${urls.alertmanager}/manual?page=none`)
     await page.getByText('has no such page').waitFor()
+  })
+
+  it.each([
+    { former: 'second-day#restore-on-a-new-machine', present: 'backups#restore-on-a-new-machine' },
+    { former: 'dense-blocks', present: 'retention#dense-blocks' },
+    { former: 'storage#leave-headroom', present: 'retention#leave-headroom' },
+    { former: 'retention#before-you-begin', present: 'retention#keep-some-metrics-longer' },
+  ])('leads from the former address $former to its text', async ({ former, present }) => {
+    await page.goto(`${urls.server}/manual?page=${former}`)
+
+    await expectInView(present.split('#')[1])
+    expect(page.url()).toBe(`${urls.server}/manual?page=${present}`)
   })
 
   it('opens at the section that an alert or a notice names', async () => {

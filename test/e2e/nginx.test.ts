@@ -8,7 +8,7 @@ import { freePort, missingPrograms, Process, until } from '../support/processes.
 import { root, ServerHome } from '../support/server.ts'
 
 const missing = missingPrograms('nginx', 'chromium')
-const location = /```nginx\n([^`]*)```/.exec(readFileSync(join(root, 'docs/http-api.md'), 'utf8'))[1]
+const location = /```nginx\n([^`]*)```/.exec(readFileSync(join(root, 'docs/network.md'), 'utf8'))[1]
 
 const nginxConfig = (directory, port, upstream) => `
 daemon off; master_process off; pid ${directory}/nginx.pid; events {}

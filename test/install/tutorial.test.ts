@@ -1,5 +1,5 @@
-// Follows docs/getting-started.md, second-day.md and the step for an old service in upgrades.md on Debian machines.
-// Only intervals and thresholds differ.
+// Follows docs/getting-started.md on Debian machines, and then the steps for the service in backups.md, upgrades.md and
+// internals/older-releases.md. Only intervals and thresholds differ.
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
@@ -19,9 +19,18 @@ const quickly = `--interval=3s --down-after=${downAfterSeconds}s --disk-threshol
 const typo = 'echo "groups: [{name: a, rules: [{alert: A, expr: up ==}]}]" > /etc/promhive/rules/typo.yml'
 
 const pageOf = (name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8')
-const [tutorial, secondDay, upgrades] = ['getting-started', 'second-day', 'upgrades'].map((name) =>
-  Array.from(pageOf(name).matchAll(/^```sh\n([^]*?)\n```\n(?:\n```text\n([^]*?)\n```)?/gm)),
-)
+const stepsOf = (text) => Array.from(text.matchAll(/^```sh\n([^]*?)\n```\n(?:\n```text\n([^]*?)\n```)?/gm))
+const sectionOf = (name, heading) => pageOf(name).split(`# ${heading}\n`)[1].split('\n## ')[0]
+
+const [setUp, changes] = pageOf('getting-started').split('## 7. Change a rule')
+const tutorial = stepsOf(setUp)
+const secondDay = [
+  changes,
+  sectionOf('backups', 'Back up the service'),
+  sectionOf('backups', 'Restore on a new machine'),
+  sectionOf('upgrades', 'A single server'),
+].flatMap(stepsOf)
+const upgrades = stepsOf(sectionOf('internals/older-releases', 'A service of 0.3'))
 
 /** Runs the next block of a page, with the strict umask of a hardened machine. */
 async function nextStep(steps, machine, adapt = (commands) => commands, input = '') {
@@ -280,7 +289,7 @@ describe.skipIf(work === undefined)(
       const filesBefore = await files()
       const idBefore = await processId()
       await shell(typo)
-      expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted[^]*upgrades.md/)
+      expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted[^]*older-releases.md/)
       await expectData(old)
       expect(await processId()).toBe(idBefore)
       expect(await shell('rm /etc/promhive/rules/typo.yml; dpkg --install promhive_*.deb')).toContain(

@@ -8,13 +8,13 @@ import { anchorOf, code, codeBlock, guideLink, page, paragraph, table, type File
 const examples = new Map(recordedExamples().map((example) => [example.operation, example]))
 
 const introduction = [
-  `These are the paths that Promhive adds to the [API of Prometheus](../http-api.md). Those below \`/api/v1\` are stable;
+  `These are the paths that Promhive adds to the [API of Prometheus](../reference/http-api.md). Those below \`/api/v1\` are stable;
   the others may change with a release. Every server describes them in \`/api/v1/openapi.yaml\`, with the schemas of all
   responses.`,
   `Parameters go into the URL. A path with both GET and POST also takes them as a form. Times in parameters are RFC 3339
   or Unix seconds, and fields that end in \`Ms\` are milliseconds. [Rights](../access.md#rights) matter only with an
   access file.`,
-  `Most responses have the envelope of Prometheus: \`status\`, then \`data\` or an [error](../errors.md), and \`warnings\`
+  `Most responses have the envelope of Prometheus: \`status\`, then \`data\` or an [error](../reference/errors.md), and \`warnings\`
   if the result is incomplete. The examples were recorded from a real server; \`…\` stands for what is left out.`,
 ]
 

@@ -24,7 +24,8 @@ type Entry = Readonly<{ path: string; command: Command }>
 
 const help = new Help()
 
-export function commandPages(): Files {
+/** The commands other than the servers, `start` and `try`. A family has subcommands. */
+export function toolEntries(): Readonly<{ single: readonly Entry[]; families: readonly Entry[] }> {
   // Without files, so that a service on this machine does not change the default of --url
   const io = { ...toolIo(), readFile: () => new Uint8Array() }
   const ended = (): void => {}
@@ -47,7 +48,11 @@ export function commandPages(): Files {
     tool: toolCommands(io, ended),
     amtool: amtoolCommands(),
   })
+  return { single, families }
+}
 
+export function commandPages(): Files {
+  const { single, families } = toolEntries()
   return Object.assign(indexPage(single, families), ...families.map(familyPage), ...servers.map(serverPage))
 }
 

@@ -20,7 +20,7 @@ const features = [
   '## Features',
   paragraph(`\`--enable-feature\` takes these names of
     [Prometheus](https://prometheus.io/docs/prometheus/latest/feature_flags/). A few have no
-    [effect](../configuration.md#flags).`),
+    [effect](../reference/configuration.md#flags).`),
   paragraph(featureNames.map(code).join(', ')),
 ]
 

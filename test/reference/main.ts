@@ -1,4 +1,4 @@
-// `npm run reference [-- PART…]` writes docs/reference/. parts.ts lists the parts.
+// `npm run reference [-- PART…]` writes the generated pages of docs/reference/. parts.ts lists the parts.
 // With --record, it first takes new examples for the API from a real server. That needs nats-server.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

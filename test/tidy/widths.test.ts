@@ -14,7 +14,7 @@ function longLines(path, text, width, isProse) {
 /** False for a line that consists of one word, link or code span. */
 const canBeBroken = (text) =>
   text
-    .replace(/`[^`]*`|\[[^\]]*\]\([^)]*\)/g, 'x')
+    .replace(/`[^`]*`|\[[^\]]*\]\([^)]*\)|<a id="[^"]*"><\/a>/g, 'x')
     .trim()
     .includes(' ')
 

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import {
   contentsPage,
+  manualLink,
   type ManualContents,
   type ManualPageKind,
   type ManualSection,
@@ -23,7 +24,7 @@ export function writeManual(root: string, target: string): void {
     write(`${path}.gz`, gzipSync(text))
   }
 
-  const { pages, files } = collectPages(root)
+  const { pages, formerPages, files } = collectPages(root)
   const contents: ManualContents = {
     version: manifestOf(root).version,
     groups: groupsOf(readFileSync(join(root, indexPath), 'utf8'), pages),
@@ -35,6 +36,14 @@ export function writeManual(root: string, target: string): void {
     const { page, markdown } = pages.get(mergedPages.get(name) ?? name)!
     writeJson(`pages/${name}.json`, page)
     write(`pages/${name}.md`, markdown)
+  }
+  for (const [name, { page }] of formerPages) {
+    writeJson(`pages/${name}.json`, page)
+
+    // A client without a browser sends no anchor, so it gets all pages that have some of the former text
+    const links = new Set(Object.values(page.moved ?? {}).map((link) => link.split('#')[0]))
+    const successors = [...pages].filter(([other]) => links.has(manualLink(other)))
+    write(`pages/${name}.md`, successors.map(([, { markdown }]) => markdown).join('\n'))
   }
   for (const path of files) write(`files/${path}`, readFileSync(join(root, path)))
   writeJson('search.json', sectionsOf(pages))

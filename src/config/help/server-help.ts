@@ -18,7 +18,7 @@ export const serveHelp: CommandHelp = {
   ],
   topics: [
     { title: 'Configuration', prefixes: ['config.', 'enable-feature'], guide: 'configuration.md' },
-    { title: 'Web server', prefixes: ['web.'], guide: 'http-api.md' },
+    { title: 'Web server', prefixes: ['web.'], guide: 'network.md' },
     {
       title: 'Access',
       prefixes: ['web.config.', 'web.access.', 'web.cors.', 'web.open-probes', 'web.enable-'],
@@ -30,7 +30,7 @@ export const serveHelp: CommandHelp = {
       guide: 'web.md',
     },
     { title: 'Scraping', prefixes: ['scrape.'] },
-    { title: 'Storage', prefixes: ['storage.'], guide: 'storage.md' },
+    { title: 'Storage', prefixes: ['storage.'], guide: 'retention.md' },
     { title: 'Limits of memory and series', prefixes: ['auto-gomemlimit', 'storage.limits.'], guide: 'limits.md' },
     { title: 'Queries', prefixes: ['query.', 'web.search.', 'web.metadata.'] },
     { title: 'Rules and alerts', prefixes: ['rules.', 'alertmanager.notification-', 'alertmanager.drain-'] },

@@ -1,6 +1,6 @@
 /**
  * All expected failures, with their response in the HTTP API: `status`, and `api` as Prometheus' `errorType`.
- * docs/errors.md has the same rows; test/tidy/errors.test.ts compares the two.
+ * docs/reference/errors.md has the same rows; test/tidy/errors.test.ts compares the two.
  */
 export const errorCodes = {
   BAD_REQUEST: { status: 400, api: 'bad_data' },

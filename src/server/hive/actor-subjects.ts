@@ -1,5 +1,5 @@
 // The status of targets, rule groups and alert routes, and orders to them, for other programs on NATS
-// (docs/nats.md#nats-subjects).
+// (docs/reference/nats-subjects.md).
 //
 //   program ── JSON on api.‹name› ──▶ any node ── Bus ──▶ the actors on all nodes
 //

@@ -1,7 +1,7 @@
 // Draws sequences of remote writes, OTLP requests and pushes. Each sequence has its own `job` label.
 //
 // Prometheus drops a whole request of remote write 1 or OTLP for one refused sample, and Promhive only that sample
-// (docs/http-api.md). So there, a sample that may be refused is alone in its request.
+// (docs/reference/http-api.md). So there, a sample that may be refused is alone in its request.
 import { attributes, cumulative, delta, nanos, requestOf } from '../../support/otlp.ts'
 import { compressed, encodeV1, encodeV2 } from '../../support/remote-write.ts'
 import { isVersion3 } from '../reference.ts'

@@ -6,7 +6,7 @@ export type RewriteKind = 'dense' | 'expiry'
 
 export type Rewrite = Readonly<{ kind: RewriteKind; ulid: string }>
 
-/** docs/dense-blocks.md explains each of them. */
+/** docs/reference/storage.md explains each of them. */
 export const holdReasons = ['members', 'sidecar', 'links', 'space', 'damage', 'import', 'busy', 'failure'] as const
 
 /** Why a block is not rewritten now. `why` is for the operator. */

@@ -158,7 +158,7 @@ export const cardinality: ApiTopic = {
 export const diskSpace: ApiTopic = {
   title: 'Disk space',
   description: 'Find out how long the disk will last. In a hive, each node reports its own disk.',
-  guide: 'storage.md',
+  guide: 'retention.md',
   operations: [
     {
       methods: ['GET'],

@@ -3,6 +3,7 @@ import { ArrowLeft, ArrowRight } from 'lucide'
 import { useEffect, useLayoutEffect } from 'preact/hooks'
 import {
   manualLink,
+  movedLink,
   type ManualBlock,
   type ManualEntry,
   type ManualHeading,
@@ -11,7 +12,7 @@ import {
 import { LinkButton } from '../../design/button.tsx'
 import { classes } from '../../design/classes.ts'
 import { Summary } from '../../design/disclosure.tsx'
-import { useAddress } from '../../navigation/address.ts'
+import { goTo, useAddress } from '../../navigation/address.ts'
 import { CopyButton } from '../../parts/copy-button.tsx'
 import { Highlighted } from '../../parts/source-code.tsx'
 import { useApi } from '../../server/load.ts'
@@ -28,10 +29,13 @@ export function Article({ name, entries }: Readonly<{ name: string; entries: rea
   // The browser has looked for the anchor before the page was there
   const address = useAddress()
   useLayoutEffect(() => {
-    document.getElementById(location.hash.slice(1))?.scrollIntoView()
+    const anchor = location.hash.slice(1)
+    const moved = page && movedLink(page, anchor)
+    if (moved === undefined) document.getElementById(anchor)?.scrollIntoView()
+    else goTo(moved, { replace: true })
   }, [page, address])
 
-  if (page === undefined) return null
+  if (page === undefined || page.blocks.length === 0) return null
 
   const sections = page.headings.filter(({ depth }) => depth === 2 || depth === 3)
   const index = entries.findIndex((entry) => entry.name === name)
