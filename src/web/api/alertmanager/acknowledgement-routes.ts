@@ -48,7 +48,7 @@ export function acknowledgementRoutes(backend: AlertmanagerBackend): Route[] {
   ]
 }
 
-/** An alert that is already acknowledged stays as it is, and the response names who was first. */
+/** If the alert is already acknowledged, nothing changes, and the response describes the existing acknowledgement. */
 async function acknowledge(backend: AlertmanagerBackend, request: ApiRequest): Promise<AcknowledgementResponse> {
   const { name, note, durationMs, alertStartsAt } = readRequest(await readJson(request, 'acknowledgement'), request)
   const alert = firingAlert(backend, request)
@@ -88,7 +88,7 @@ function readRequest(body: unknown, { caller }: ApiRequest) {
   return { name, note, durationMs, alertStartsAt: fields.time('alertStartsAt') }
 }
 
-/** A tenant's backend has only its own alerts, so those of others are not found. */
+/** A tenant's backend has only the tenant's alerts, so the alerts of other tenants give NOT_FOUND. */
 function firingAlert(backend: AlertmanagerBackend, { parameters, audited }: ApiRequest): Alert {
   for (const alert of backend.alerts()) {
     if (alert.identity.fingerprint !== parameters['fingerprint']) continue
@@ -98,7 +98,7 @@ function firingAlert(backend: AlertmanagerBackend, { parameters, audited }: ApiR
   throw new PromhiveError('NOT_FOUND', 'no firing alert has this fingerprint')
 }
 
-/** There are several after simultaneous requests. */
+/** An alert can have several acknowledgements if they were requested at the same time. */
 function acknowledgementsOf(backend: AlertmanagerBackend, alert: Alert): Acknowledgement[] {
   return backend.suppressionOf(alert).silencedBy.flatMap((id) => {
     const silence = backend.silences.get(id)

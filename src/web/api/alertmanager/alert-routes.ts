@@ -23,8 +23,8 @@ import { inSlices } from './time-slice.ts'
 type Suppression = ReturnType<AlertmanagerBackend['suppressionOf']>
 
 export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Route[] {
-  // Bodies are decoded one at a time. Otherwise a small request could overtake a large one, which would then undo its
-  // updates.
+  // Bodies are decoded one at a time. Otherwise a small request could overtake an earlier large one, whose older data
+  // would then overwrite the small request's updates.
   let decoding: Promise<unknown> = Promise.resolve()
   const readInOrder = (body: unknown): Promise<PostedAlert[]> => {
     const alerts = decoding.then(() => readAlerts(body, clock))

@@ -136,7 +136,8 @@ export function alertmanagerSurface(
         : json({ code: 404, message: `path ${path} was not found` }, 404),
     observer(label, method) {
       const values = [label, method.toLowerCase()]
-      // The other routes get their histograms with their first request, because most never have one
+      // Only the histograms of /api/v2/alerts exist from the start. Other routes get theirs with their first request,
+      // because most are never called.
       if (label === `${apiPrefix}alerts`) for (const histogram of [durations, sizes]) histogram.labels(...values)
       return (_status, seconds, bytes) => {
         durations.labels(...values).observe(seconds)

@@ -16,7 +16,10 @@ import type { Labels } from '../../../core/model/labels.ts'
 
 type ListedReceiver = Readonly<{ name: string; labels: Readonly<Record<string, string>> }>
 
-/** `ownerLabels` is null for the configuration file, and otherwise has the label of the tenant, if any. */
+/**
+ * `ownerLabels` is null for a receiver of the configuration file. For a receiver of a saved configuration, it has the
+ * tenant's label, or is empty if the configuration belongs to no tenant.
+ */
 export type ListedDeliveries = IntegrationDeliveries & Readonly<{ ownerLabels: Labels | null }>
 
 /** The receivers of the configuration file, then the saved ones. */

@@ -8,7 +8,10 @@ import type { ApiRequest, Route } from '../edge/routes.ts'
 import { expectedVersionOf, ownerOf, yamlText } from '../edge/saved-documents.ts'
 import { empty, json } from './responses.ts'
 
-/** `text` null deletes. `expected`: the version that is replaced; null if there must be none; undefined for any. */
+/**
+ * A change to the saved configuration of `owner`. A `text` of null deletes the configuration.
+ * `expected` is the version to replace: null if no configuration may exist yet, undefined to replace any version.
+ */
 export type RoutesChange = Readonly<{
   owner: string
   author: string

@@ -1,7 +1,8 @@
 // The last deliveries of receivers, and tests of receivers. Extensions of Promhive: Alertmanager has no such paths.
 //
-// `amtool receiver test --config.file` needs the receiver's secrets. So a test by the server needs the right that can
-// read them: `admin` for the configuration file, and `configure` for a saved configuration.
+// `amtool receiver test --config.file` needs the receiver's secrets. Likewise, a test through the server needs the
+// right that allows reading those secrets: `admin` for the configuration file, and `configure` for a saved
+// configuration.
 import {
   deliveriesPath,
   receiverTestPath,
@@ -44,7 +45,7 @@ export function deliveryRoutes(backend: AlertmanagerBackend): Route[] {
   ]
 }
 
-/** Only for an embedded Alertmanager, because no other has saved configurations. */
+/** Only an embedded Alertmanager has this route, because a standalone one has no saved configurations. */
 export function savedReceiverTestRoute(backend: AlertmanagerBackend): Route {
   return {
     methods: ['POST'],

@@ -10,7 +10,10 @@ export function requireMember({ peer }: AlertmanagerBackend): void {
     throw new PromhiveError('UNAVAILABLE', 'this node was drained: use the Alertmanager of a member of the hive')
 }
 
-/** Leaves a route as it is unless it takes alerts, or changes silences, schedules or acknowledgements. */
+/**
+ * Makes a route fail on a drained node if it accepts alerts, or changes silences, schedules or acknowledgements. Other
+ * routes are returned unchanged.
+ */
 export function forMembersOnly(route: Route, backend: AlertmanagerBackend): Route {
   if (route.right !== 'write' && route.right !== 'silence') return route
   return {

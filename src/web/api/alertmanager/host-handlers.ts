@@ -13,7 +13,10 @@ import { withScopes } from './scoped-backend.ts'
 import { silenceRoutes } from './silence-routes.ts'
 import { statusRoutes, type VersionInfo } from './status-routes.ts'
 
-/** By `‹right› ‹method› ‹path›`, so that a request reaches only handlers whose right the server has checked. */
+/**
+ * Returns the handlers by the key `‹right› ‹method› ‹path›`. The right is part of the key, so that a request reaches
+ * only handlers whose right the server has checked.
+ */
 export function hostHandlers(
   backend: AlertmanagerBackend,
   saved: SavedRoutesBackend,
@@ -40,7 +43,10 @@ export function hostHandlers(
   )
 }
 
-/** The server would report a mistake in a request to its Alertmanager as an internal error. */
+/**
+ * Turns expected errors into responses of API v2. Otherwise the hosting server would report a bad request to its
+ * Alertmanager as an internal error.
+ */
 function handlerOf({ handler }: Route): Handler {
   return async (request) => {
     try {

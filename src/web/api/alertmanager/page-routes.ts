@@ -1,4 +1,4 @@
-// Pages for browsers. Alertmanager's own URLs contain the page after `#`, so all of them request `/`.
+// Routes of the web application. Upstream Alertmanager's URLs name the page after `#`, so all links to it request `/`.
 import { pagesOfAlertmanager } from '../../../../protocols/http/pages.ts'
 import { applicationFile, applicationPage, wellKnownFiles, type AssetsBackend } from '../edge/web-application.ts'
 import { plain, type ApiResponse } from '../edge/envelope.ts'

@@ -71,6 +71,7 @@ export class RequestProblem extends Error {
     this.code = code
   }
 }
+// go-swagger's codes for a missing value and for a value of the wrong type
 const required = 602
 const ofType = 601
 

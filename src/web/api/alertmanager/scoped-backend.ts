@@ -14,7 +14,7 @@ import type { AlertmanagerBackend } from './backend.ts'
 import { forMembersOnly } from './drained-node.ts'
 import { scopedSchedules, scopedSilences } from './scoped-silences.ts'
 
-/** Grafana needs a route, also from a tenant that has saved none. */
+/** The configuration shown to a tenant that has saved none, because Grafana needs a route. */
 const emptyConfig = 'route:\n  receiver: default\nreceivers:\n- name: default\n'
 
 /** Builds routes for unrestricted requests, and again for each scope. */
@@ -28,7 +28,10 @@ export function withScopes(
 
 function scopedBackend(backend: AlertmanagerBackend, scope: Scope): AlertmanagerBackend {
   const isOwn = ({ identity }: Alert): boolean => scope.includes(identity.labels)
-  /** A group may have alerts of several tenants, so the routes get a copy with only the scope's alerts. */
+  /**
+   * A group may have alerts of several tenants, so handlers get a copy with only the scope's alerts. This maps each
+   * copy to its original.
+   */
   const originals = new WeakMap<AlertGroup, AlertGroup>()
   const groups = (): AlertGroup[] =>
     backend.groups().flatMap((group) => {
@@ -72,7 +75,7 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     notices: new Map(),
     alerts: () => [...backend.alerts()].filter(isOwn),
     groups,
-    // These labels are made by templates, from all alerts of the group.
+    // Templates make these labels from all alerts of the group, so they are hidden if other tenants have alerts in it.
     routeLabels: (copy) =>
       [...originals.get(copy)!.alerts()].every(isOwn) ? backend.routeLabels(originals.get(copy)!) : emptyLabels,
     mutedBy: (copy) => backend.mutedBy(originals.get(copy)!),

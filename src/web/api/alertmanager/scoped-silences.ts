@@ -1,5 +1,5 @@
-// The silences and schedules as a tenant sees them. It sees those that name it, and changes those that can mute no
-// other tenant.
+// The silences and schedules as a tenant sees them. A tenant sees those whose matchers name it, and may change only
+// those that cannot mute another tenant's alerts.
 import { notFound, type Schedules } from '../../../alerting/alertmanager/schedules/schedules.ts'
 import type { Silence } from '../../../alerting/alertmanager/shared-state.ts'
 import { listedValues } from '../../../alerting/alertmanager/silence-tenants.ts'
@@ -65,6 +65,7 @@ export function scopedSchedules(schedules: Schedules, scope: Scope): Schedules {
   }
 }
 
+/** Throws FORBIDDEN unless the matchers can only match alerts within the scope. */
 function demandWithin(set: MatcherSet, scope: Scope): void {
   if (scope.matchers.every((wanted) => demands(set, wanted))) return
   throw new PromhiveError(
@@ -73,7 +74,7 @@ function demandWithin(set: MatcherSet, scope: Scope): void {
   )
 }
 
-/** Adds the matchers of the scope that the set lacks. */
+/** Adds the matchers of the scope that the set lacks. Throws FORBIDDEN if the set names other tenants. */
 function narrowed(set: MatcherSet, scope: Scope): MatcherSet {
   const missing = scope.matchers.filter((wanted) => !demands(set, wanted))
   const whole = [...set, ...missing]
@@ -95,7 +96,10 @@ function visiblePart(set: MatcherSet, scope: Scope): MatcherSet | null {
   return part
 }
 
-/** Whether all labels that pass the set also pass `wanted`, as far as their texts show. */
+/**
+ * Whether every label set that matches `set` also matches `wanted`. Only identical matchers and lists of literal values
+ * are compared, so the result may be false although this holds.
+ */
 function demands(set: MatcherSet, wanted: Matcher): boolean {
   if (set.some(({ name, kind, value }) => name === wanted.name && kind === wanted.kind && value === wanted.value))
     return true

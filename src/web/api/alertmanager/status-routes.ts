@@ -41,8 +41,8 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
   }
   return [
     { methods: ['GET'], path: '/api/v2/status', right: 'read', forTenants: true, handler: () => json(status()) },
-    // entries have the shape of those of Prometheus' /api/v1/notifications, so that the web application shows both
-    // alike
+    // Entries have the same shape as those of Prometheus' /api/v1/notifications, so that the web application can show
+    // both in the same way
     {
       methods: ['GET'],
       path: '/api/promhive/notices',

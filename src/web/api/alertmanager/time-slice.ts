@@ -1,6 +1,7 @@
+// Divides long loops into time slices, so that they do not block the event loop.
 import type { EdgeClock } from '../edge/routes.ts'
 
-/** Handling thousands of alerts takes a while. After this time, notifications, peers and other requests have a turn. */
+/** After this time, a loop yields, so that notifications, peers and other requests can be served. */
 const sliceMs = 20
 
 export class TimeSlice {

@@ -1,11 +1,13 @@
-// Compresses a whole response. Node keeps a closed compressor until the next full garbage collection, together with its
-// buffers and its callback, and so with the request and the body. A few dashboards would leave tens of megabytes, so
-// these references are removed.
+// Compresses a whole response body.
+//
+// Node keeps a closed compressor until the next full garbage collection. The compressor refers to its buffers and its
+// callback, which in turn keeps the request and the body alive. Loading a few dashboards would leave tens of megabytes
+// behind, so `takeOutput` removes these references.
 import { deflate, gzip, gzipSync, type ZlibOptions } from 'node:zlib'
 
 /** Fast compression: JSON of samples shrinks to about a tenth at any level. */
 export const level = 1
-/** Smaller bodies are compressed on the main thread, which takes it about as long as passing them to another thread. */
+/** Smaller bodies are compressed on the main thread, which takes about as long as handing them to another thread. */
 const threadBytesMin = 32 << 10
 
 export function compressBody(

@@ -20,9 +20,8 @@ const closeGraceMs = 5_000
 export type ListenerCounts = Readonly<{ accepted: () => void; closed: () => void }>
 
 /**
- * If there are too many, closes the connection that has been idle for the longest time, so that idle clients block
- * nobody. If all connections have requests, closes the new one: unlike Go, Node can't leave it waiting in the kernel's
- * queue.
+ * At the limit, closes the connection that has been idle longest, so that idle clients block nobody. If all connections
+ * have requests, closes the new one: unlike Go, Node can't leave it waiting in the kernel's queue.
  */
 export class Connections {
   readonly #max: number
@@ -33,6 +32,7 @@ export class Connections {
   readonly #idle = new Set<Connection>()
   /** Connections by the object that receives their requests: the socket, the TLS socket, or the HTTP/2 session. */
   readonly #known = new WeakMap<object, Connection>()
+  /** Whether the warning about the limit was logged. Reset when the number of connections falls below half of it. */
   #full = false
 
   /** @param max 0 for no limit. */

@@ -4,8 +4,8 @@ import type { MetricFamily, MetricsRegistry } from '../../../core/base/metrics.t
 type Gather = () => Promise<readonly MetricFamily[]>
 
 /**
- * @returns a function that gathers the same metrics.
- *   Like in Go, a scrape counts as being served in its own response, and as done in the next.
+ * Wraps `gather`, so that its calls are counted. As in Go, a scrape appears as in flight in its own response, and as
+ * completed in the next one.
  */
 export function countedScrapes(metrics: MetricsRegistry, gather: Gather): Gather {
   const done = metrics.counter(

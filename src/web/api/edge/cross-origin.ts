@@ -65,7 +65,7 @@ export class CrossOriginPolicy {
   }
 }
 
-/** The host that the browser requested is one of these. A page of another origin can set none of the headers. */
+/** The headers' candidates for the host that the browser requested. A page of another origin cannot set them. */
 function requestedHosts(headers: IncomingHttpHeaders): string[] {
   const forwarded = [...(headers.forwarded ?? '').matchAll(/(?:^|[;,]) ?host="?([^";,]+)/gi)].map((match) => match[1])
   const hosts = [
@@ -83,7 +83,7 @@ export const isUnsafeMethod = (method: string | undefined): boolean =>
 
 /**
  * The route for preflight requests of a surface with `corsWrites`.
- * Access-Control-Allow-Origin, which the edge adds, says whether the origin is allowed.
+ * The HTTP server adds Access-Control-Allow-Origin, which says whether the origin is allowed.
  */
 export const preflightRoute = (path: string, allowedMethods: string): Route => ({
   methods: ['OPTIONS'],

@@ -39,7 +39,7 @@ export function plainError(
 
 const json = 'application/json'
 
-/** The maximum number of warnings, and of infos, in a response. The last one counts the omitted ones. */
+/** The maximum number of warnings, and of infos, in a response. One further entry counts the omitted ones. */
 const annotationsMax = 10
 
 export function success(data: unknown, warnings: readonly string[] = [], infos: readonly string[] = []): ApiResponse {
@@ -87,8 +87,8 @@ export function successStream(
 }
 
 /**
- * Like `success`, for lists that refer to long texts. A large response is printed while it is sent.
- * @param restBytes about the size of these texts.
+ * Like `success`, for data that contains long strings. A large response is serialized while it is sent.
+ * @param restBytes the approximate total size of these strings.
  */
 export function successInPieces(data: object, restBytes: number, warnings: readonly string[] = []): ApiResponse {
   if (restBytes < 1 << 20) return success(data, warnings)

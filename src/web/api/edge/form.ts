@@ -56,7 +56,7 @@ export class Form {
   entries(): Record<string, readonly string[]> {
     return Object.fromEntries(this.#values)
   }
-  /** Throws BAD_REQUEST if a pair was invalid, for handlers that do not accept this. */
+  /** Throws BAD_REQUEST if a pair was invalid. Handlers that tolerate invalid pairs do not call this. */
   demand(): this {
     if (this.problem !== null) throw badRequest(`error parsing form values: ${this.problem}`)
     return this

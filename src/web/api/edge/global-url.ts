@@ -4,8 +4,8 @@ import { withoutCredentials } from '../../../core/model/net/url.ts'
 /**
  * Converts a target's URL for use on other machines: localhost is replaced by the server's external host, and if the
  * target is this server, also by its scheme and port.
- * @param ownAddress `host:port` on which the server listens. @param externalUrl the URL under which users reach the
- * server.
+ * @param ownAddress `host:port` on which the server listens.
+ * @param externalUrl the URL under which users reach the server.
  * @see prometheus web/api/v1 getGlobalURL
  */
 export function globalUrl(targetUrl: string, ownAddress: string, externalUrl: string): string {

@@ -8,7 +8,7 @@ import type { Server, Socket } from 'node:net'
 import type { EdgeClock } from './routes.ts'
 
 const graceMs = 10_000
-/** A proxy's request can look like a script's too, and a query that it has abandoned would keep a core busy. */
+/** Queries get less time: a proxy's request can look like a script's, and an abandoned query keeps a core busy. */
 const queryGraceMs = 1_000
 const queryPath = /\/api\/v1\/query(_range)?(\?|$)/
 

@@ -1,7 +1,7 @@
 // HTTP/2 with or without TLS: limits for its connections, and closing them.
 //
 //   busy (with requests) ──no bytes for a minute──▶ ping ──no response for 15 s──▶ disconnected
-//   idle ──for as long as HTTP/1.1 connections may be──▶ asked to close ──5 s──▶ disconnected
+//   idle ──for `readTimeoutMs`, as with HTTP/1.1──▶ asked to close ──5 s──▶ disconnected
 //
 // Node itself limits headers, invalid frames, and the rate at which a client may cancel requests.
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -29,6 +29,7 @@ type SessionState = {
   readonly session: ServerHttp2Session
   /** Destroys the connection, even if it has requests. */
   readonly destroy: () => void
+  /** The open streams, each with the time at which it began. */
   readonly streams: Map<ServerHttp2Stream, number>
   bytesRead: number
   lastReadMs: number

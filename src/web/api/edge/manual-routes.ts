@@ -51,7 +51,7 @@ async function manualFile(assets: AssetsBackend | null, path: string, encodings 
   return {
     ...file,
     contentType: keepsType ? file.contentType : 'text/plain; charset=utf-8',
-    // The names of the files stay the same in an upgrade
+    // File names do not change with their content, so browsers must revalidate them to notice an upgrade
     headers: {
       ...file.headers,
       'Cache-Control': 'no-cache',

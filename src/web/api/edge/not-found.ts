@@ -69,8 +69,8 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
 }
 
 /**
- * How a client that has requested the path `from` gets to the path `to`. If a proxy changes the prefix, that is a
- * relative address, because some clients come through the proxy and others do not.
+ * The Location that redirects a client from the path `from` to the path `to`. If a proxy changes the prefix, the
+ * location is relative, because some clients come through the proxy and others do not.
  */
 function locationOf(to: string, from: string, surface: Surface): string {
   const prefix = prefixOf(surface)

@@ -1,5 +1,5 @@
-// Spellings of a path that Go's routers serve without a redirect. They are rewritten before routing, so that all hooks
-// see the route itself, and a spelling needs the same rights.
+// Rewrites the variant spellings of a path that Go's routers serve without a redirect. This happens before routing, so
+// that all hooks see the actual route, and every spelling needs the same rights.
 import type { FastifyInstance } from 'fastify'
 import { prefixOf, splitUrl, type Surface } from './routes.ts'
 

@@ -7,7 +7,7 @@ import { encodeProfile, printProfile, type PprofProfile } from '../../../../prot
 import { noContent, plainError, type ApiResponse } from './envelope.ts'
 import type { ApiRequest } from './routes.ts'
 
-/** Records the profiles for /debug/pprof. The edge encodes them. */
+/** Records the profiles for /debug/pprof. `profileResponse` encodes them. */
 export interface ProfilesBackend {
   /**
    * Records a CPU profile of all threads for this time, or until the signal aborts. Throws UNAVAILABLE while another

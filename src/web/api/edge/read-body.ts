@@ -18,10 +18,10 @@ const spareBytesMax = 4 << 20
 const nothing = (): void => {}
 
 /**
- * Returns the whole body in one piece, or null if it exceeds the limit (then the rest is dropped with the connection's
- * next step). A single chunk is returned without a copy; several are copied once, into a reusable buffer. Rejects if
- * the client disconnects, and with MemoryRefusal. Memory is reserved as the body arrives, so that a client cannot take
- * it by only announcing a large body.
+ * Returns the whole body in one piece, or null if it exceeds `bytesMax`; the rest of such a body is discarded.
+ * A single chunk is returned without a copy. Several are copied into a reusable buffer, which `release` gives back.
+ * Memory is reserved as the body arrives, so that a client cannot take it by only announcing a large body.
+ * Rejects if the client disconnects, and with MemoryRefusal.
  */
 export async function readBody(source: BodySource, bytesMax: number): Promise<Body | null> {
   const { raw, memory } = source
@@ -88,8 +88,8 @@ export async function readBody(source: BodySource, bytesMax: number): Promise<Bo
 }
 
 /**
- * Frees a chunk of a large body at once, because the allocator would keep the memory of all chunks that wait for a
- * collection. Chunks of HTTP/2 are views of their session's buffer, so they have to wait.
+ * Frees a chunk of a large body at once. If the chunks waited for a garbage collection, the allocator would keep their
+ * memory afterwards. Chunks of HTTP/2 are views of their session's buffer, so they can only be counted as garbage.
  */
 function dropChunk(chunk: Buffer, { raw, memory }: BodySource): void {
   if (raw.httpVersionMajor === 1 && chunk.length === chunk.buffer.byteLength) freeColumn(chunk)

@@ -1,6 +1,6 @@
 // Rewrites the head of a request that Go's server accepts and Node's parser rejects: lines that end with LF alone,
-// unencoded UTF-8 in the URL, or a repeated Content-Length. The result goes through the strict parser again. Texts have
-// one character for each byte.
+// unencoded UTF-8 in the URL, or a repeated Content-Length. The result goes through the strict parser again.
+// The head is the request line and the headers. Strings in this file are Latin-1: one character for each byte.
 
 export const requestLine = /^[A-Z]+ [^ \r\n]+ HTTP\/1\.[01]\r?\n/
 
@@ -36,7 +36,7 @@ function strictForm(head: string): string | null {
   const [first, ...headers] = head.split(/\r?\n/).filter((line) => line !== '')
   const encoded = first!.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`)
 
-  // Lengths that differ stay, and the parser rejects them
+  // Only identical Content-Length headers are removed. Conflicting ones stay, so that the parser rejects the request
   const lengthAt = headers.findIndex((line) => /^content-length:/i.test(line))
   const length = headers[lengthAt]?.toLowerCase()
   const kept = headers.filter(

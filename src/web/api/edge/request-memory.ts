@@ -22,11 +22,11 @@ const smallShare = 1.25
 /** For parsing, small requests get only half of the extra quarter. The rest is kept for bodies, which cannot wait. */
 const smallParsingShare = 1.125
 /**
- * What waiting requests may hold, together and each. A queue of very large requests would leave garbage faster than the
- * allocator returns it.
+ * The memory that waiting requests may hold, in total and each. A queue of very large requests would create garbage
+ * faster than the allocator returns memory.
  */
 const waitingShares = { all: 1 / 4, each: 1 / 16 }
-/** Below the 30 seconds after which Grafana and remote write give up, so that they show the reason. */
+/** Shorter than the 30 seconds after which Grafana and remote write give up, so that they can show our error. */
 const waitMsMax = 20_000
 /**
  * A large body is refused while the bodies of other requests take more than this. Parsing needs several times a body's
@@ -34,9 +34,12 @@ const waitMsMax = 20_000
  */
 const otherBodiesShare = 1 / 4
 
-/** Has the same status on all routes: 413 if the request can never fit, 503 if others have the memory. */
+/**
+ * Refuses a request for lack of memory. On all routes, the status is 413 if the request can never fit, and 503 if other
+ * requests hold the memory.
+ */
 export class MemoryRefusal extends PromhiveError {
-  /** @param response has the message in the format of the route's errors. Default: plain text. */
+  /** @param response the error in the route's own format, whose status is replaced. Default: plain text. */
   response(response = plainError(500, this.message)): ApiResponse {
     if (this.code === 'TOO_LARGE') return { ...response, status: 413 }
     return { ...response, status: 503, headers: { ...response.headers, 'Retry-After': '1' } }
@@ -48,7 +51,7 @@ export class RequestPool {
   reservedBytes = 0
   /** The part of `reservedBytes` that is for bodies as they were sent. */
   bodyBytes = 0
-  /** What waiting requests hold. It is no part of `reservedBytes`. */
+  /** The memory that waiting requests hold. It is not included in `reservedBytes`. */
   #waitingBytes = 0
   /** For each waiting request in order, a function that lets it continue if it fits. */
   readonly #waiting = new Set<() => void>()
@@ -132,7 +135,7 @@ export class RequestPool {
 const busyError = ({ bytesMax }: RequestPool): MemoryRefusal =>
   new MemoryRefusal('UNAVAILABLE', `cannot accept the request now: ${memoryExcess('all running requests', bytesMax)}`)
 
-/** The reservation of one request. The edge releases it when the handler has ended. */
+/** The reservation of one request. The HTTP server releases it when the handler has ended. */
 export class RequestMemory {
   #pool: RequestPool
   #bytes = 0

@@ -14,7 +14,7 @@ const compressBytesMin = 1_400
  * slices.
  */
 const sliceBytes = 256 << 10
-/** While the process is busy, each chunk waits for its turn, so chunks are larger than Node's default. */
+/** Chunks are larger than Node's default, because in a busy process each chunk waits for a turn of the event loop. */
 const streaming = { level, chunkSize: 64 << 10 }
 
 /**

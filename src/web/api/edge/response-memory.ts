@@ -11,9 +11,7 @@ type Held = Readonly<{ response: ServerResponse; bytes: number; sinceMs: number;
 
 /** Smaller responses are not counted, so probes and most queries always get their response. */
 const countedBytesMin = 1 << 20
-/**
- * A reader is disconnected only after this time, and only if it reads fewer bytes per millisecond than the next limit.
- */
+/** A reader counts as slow if, after `graceMs`, it has read fewer than `slowRateMax` bytes per millisecond. */
 const graceMs = 5_000
 const slowRateMax = 1_000
 
@@ -32,9 +30,9 @@ export class ResponseMemory {
   }
 
   /**
-   * Counts a response until its response is closed. If the limit is exceeded, the slowest readers are disconnected; a
-   * single response may have any size. Returns null if there is still not enough memory: then the response must be
-   * dropped.
+   * Counts a response's bytes until it is closed. If that exceeds the limit, the slowest readers are disconnected; a
+   * response that is alone may have any size. Returns null if there is still not enough memory: then the response must
+   * be dropped.
    */
   hold(response: ServerResponse, bytes: number): Progress | null {
     const progress = { takenBytes: 0 }

@@ -104,7 +104,7 @@ export type ApiRequest = Readonly<{
   /** The span of this request; null if it is not traced. */
   span: Span | null
   raw: IncomingMessage
-  /** Where the handler reserves what it reads and parses. */
+  /** The handler reserves memory here for what it reads and parses. */
   memory: RequestMemory
 }>
 

@@ -14,7 +14,7 @@ import type { ApiRequest } from './routes.ts'
 /** The tenant whose documents a request concerns; '' for those of no tenant. Throws BAD_REQUEST or FORBIDDEN. */
 export function ownerOf({ scope, caller }: Pick<ApiRequest, 'scope' | 'caller'>): string {
   if (scope === null) return ''
-  // A document works on all data of its owner, which is more than a request with further conditions may reach
+  // A document applies to all data of its tenant, so a request that further matchers restrict may not use it
   if (scope.matchers.some(({ name }) => name !== caller?.scopeLabel))
     throw new PromhiveError(
       'FORBIDDEN',

@@ -1,6 +1,6 @@
-// The HTTP edge: listeners, TLS, limits for connections, and the routes.
+// The edge, which is the HTTP server of all programs: listeners, TLS, limits for connections, and the routes.
 //
-//   socket ─▶ listener (http | https | http2) ─▶ Fastify (app.ts) ─▶ handler ─▶ backend
+//   socket ─▶ listener (http | https | http2) ─▶ Fastify (fastify-app.ts) ─▶ handler ─▶ backend
 //
 // All listeners share the Fastify application and the connection limit.
 import type { IncomingMessage, Server as HttpServer } from 'node:http'

@@ -9,7 +9,7 @@ export interface AssetsBackend {
   find(path: string): Promise<Readonly<{ bytes: Uint8Array; contentType: string }> | null>
 }
 
-/** Forbids resources of other servers, and prevents scraped text from being executed. */
+/** The content security policy: forbids resources from other servers, and keeps scraped text from being executed. */
 const policy =
   "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
 
@@ -47,7 +47,7 @@ export async function applicationPage(
   return { status: 200, contentType: found.contentType, body, headers }
 }
 
-/** @param encodings that the client accepts: files were compressed during the build. */
+/** @param encodings the client's Accept-Encoding. With gzip, the file that the build has compressed is sent. */
 export async function applicationFile(
   assets: AssetsBackend | null,
   path: string,

@@ -1,5 +1,5 @@
-// The options that the edge reads from `--web.config.file`. src/config/web-config.ts parses and checks the file; the
-// edge reads certificates through WebFiles whenever they change, so new ones are used without a restart.
+// The options that the HTTP server takes from `--web.config.file`. src/config/web-config.ts parses and checks the file.
+// Certificates are read through WebFiles whenever they change, so new ones are used without a restart.
 
 export type ClientAuth =
   | 'NoClientCert'
@@ -48,7 +48,7 @@ export type WebOptions = Readonly<{
   rateLimit: Readonly<{ intervalMs: number; burst: number }> | null
 }>
 
-/** Access to the files. The edge calls `version` for every request, so it must be cheap (a stat). */
+/** Access to the files. `version` is called for every request, so it must be cheap (a stat). */
 export interface WebFiles {
   /** Returns a value that changes whenever the file's content may have changed. Throws if the file can't be read. */
   version(path: string): string

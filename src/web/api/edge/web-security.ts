@@ -13,10 +13,7 @@ import { plainError, type ApiResponse } from './envelope.ts'
 import type { EdgeClock } from './routes.ts'
 import type { WebFiles, WebOptions, WebTlsOptions, WebTlsVersion } from './web-options.ts'
 
-/**
- * The current options of --web.config.file. A file's version is a text that changes with the file, which is then parsed
- * again.
- */
+/** The current options of --web.config.file. The file is parsed again whenever `WebFiles.version` changes. */
 export class WebConfigFile {
   readonly path: string
   readonly #files: WebFiles

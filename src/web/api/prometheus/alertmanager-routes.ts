@@ -10,7 +10,7 @@ import { plainError } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 
-/** Not 404, which Mimir's clients take for a tenant without a configuration, and whose text they hide. */
+/** The status is 501, because Mimir's clients read 404 as "this tenant has no configuration" and hide the message. */
 const withoutAlertmanager: Route = {
   methods: ['GET', 'POST', 'DELETE'],
   path: '/mimir/api/v1/alerts',

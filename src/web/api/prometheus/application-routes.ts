@@ -150,8 +150,8 @@ const recentMs = 3_600_000
 const commonMetrics = /^(up$|ALERTS|scrape_)/
 
 /**
- * The dashboards that show metrics with recent samples, those with the most first; then those that are generated for
- * jobs.
+ * The dashboards that show metrics with recent samples, sorted by the number of such metrics, followed by the generated
+ * dashboards of jobs with recent samples.
  */
 async function dashboardsWithData(
   { series, dashboards }: ApiBackend,

@@ -1,4 +1,4 @@
-// The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/web/api
+// The interface between the HTTP routes and the rest of the program, with plain data in both directions. src/web/api
 // converts to JSON, so backends are independent of HTTP. They throw PromhiveError, whose code determines status and
 // errorType (src/web/api/edge/envelope.ts). An AbortSignal aborts when the client disconnects or the server stops: the
 // function may then throw any error.
@@ -69,10 +69,10 @@ export interface ApiBackend {
   readonly cluster: ClusterBackend | null
   /**
    * Returns the handler of the embedded Alertmanager for `‹right› ‹method› ‹path›`.
-   * Null if there is no Alertmanager, or if it has other users than this API.
+   * Null if there is no embedded Alertmanager, or if it has a web configuration of its own, and so other users.
    */
   readonly alertmanager: ((key: string) => Handler | null) | null
-  /** The routes of the report, if this server is a trial. */
+  /** The routes of the trial's report, if this server runs as a trial beside a Prometheus (`promhive try`). */
   readonly trialRoutes?: readonly Route[]
 }
 

@@ -15,11 +15,11 @@ import type { EdgeOf } from './prometheus-edge.ts'
 /** Nodes are given by name or number. Throws NOT_FOUND if there is no such node. */
 export interface ClusterBackend {
   status(): ClusterStatus
-  /** Why clients must use another node, although this one has started; null if they need not. */
+  /** The reason why clients must use another node, although this one has started; null if this node is ready. */
   whyNotReady(): string | null
-  /** What a rollout should wait for after this node's start; null if nothing. */
+  /** The reason why a rolling upgrade must not yet continue after this node's start; null if it may. */
   whyNotAvailable(): string | null
-  /** Makes the nodes test their routes to all receivers. The results appear in the status. */
+  /** Makes each node test whether it can reach all receivers. The results appear in the status. */
   testReceivers(): Promise<void>
   /** Tests whether the other nodes can do without a node; '' stands for this one. */
   okToStop(node: string): Promise<StopCheck>
@@ -32,7 +32,7 @@ export interface ClusterBackend {
    * NATS.
    */
   drainDead?(nodes: readonly string[]): Promise<void>
-  /** Uses a node again that is drained or being drained. */
+  /** Returns a node that is drained or being drained to service. */
   restore(node: string): Promise<void>
   /** Gives the targets on loopback with these `instance` labels to the machine of a node. */
   assign(node: string, instances: readonly string[]): Promise<readonly AssignedTarget[]>
@@ -42,7 +42,7 @@ export interface ClusterBackend {
   reshard(shards: number): Promise<void>
 }
 
-/** A missing name is reported like an unknown one. */
+/** The parameters `node`. Without any, this is `['']`, so that the error is the same as for an unknown node. */
 const nodesIn = (form: Form): readonly string[] => (form.all('node').length > 0 ? form.all('node') : [''])
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {

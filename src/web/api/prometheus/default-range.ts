@@ -1,5 +1,5 @@
-// --enable-feature=metadata-default-time-range: requests for series,
-// labels and names without a time range return those of the last hour instead of all.
+// With --enable-feature=metadata-default-time-range, requests for series, labels and names that have no time range
+// cover the last hour instead of all time.
 import type { Form } from '../edge/form.ts'
 import { timeText } from './time-text.ts'
 
@@ -10,7 +10,9 @@ export type TimeRange = Readonly<{
   warnings: readonly string[]
 }>
 
-/** @param rangeMs the length of a range without a start; 0 if the feature is disabled: then `given` applies. */
+/**
+ * @param rangeMs the length of the range if the request has no start; 0 if the feature is off, so that `given` applies.
+ */
 export function defaultRange(
   form: Form,
   given: Readonly<{ startMs: number; endMs: number }>,

@@ -24,7 +24,7 @@ export function featureRoute({ backend, options }: Edge): ApiRoute {
   }
 }
 
-/** Merges the edge's own features with those of the rest of the program. Names are sorted, as in Go's JSON objects. */
+/** Merges the features of the API with those of the rest of the program. Names are sorted, as in Go's JSON objects. */
 export function features(options: ApiOptions, rest: FeaturesData): FeaturesData {
   const merged: Record<string, Record<string, boolean>> = {
     api: {

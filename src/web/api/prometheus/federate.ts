@@ -8,7 +8,7 @@ import type { Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import { reservedResponse } from './reserved-response.ts'
 
-/** The pieces of a larger response are made while the client reads it. */
+/** A larger response is generated piece by piece while the client reads it. */
 const wholeBytesMax = 1 << 20
 
 const isTemporary = ({ code }: PromhiveError): boolean => code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT'

@@ -25,7 +25,8 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
       },
       needsReady: false,
       compress: false,
-      // Other notifications are for administrators, and may name any tenant's series.
+      // Tenants see only start and shutdown. Other notifications are for administrators, and may name any tenant's
+      // series.
       handler: ({ scope, caller }) =>
         success(
           notifications
@@ -68,6 +69,7 @@ function liveNotifications(
   signal: AbortSignal,
 ): ApiResponse | ((response: ServerResponse) => Promise<void>) {
   let response: ServerResponse | null = null
+  /** Notifications that arrive before the response is open. */
   const early: Notification[] = []
   const unsubscribe = edge.notifications.subscribe((notification) => {
     if (response === null) {

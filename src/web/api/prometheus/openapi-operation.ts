@@ -36,6 +36,7 @@ export type Operation = Readonly<{
 /** A route, which the document includes if it has `openapi`. */
 export type ApiRoute = Route & Readonly<{ openapi?: Operation }>
 
+/** The Unix time that examples use. */
 const instant = 1_767_361_020
 export const parameter = (
   name: string,

@@ -6,7 +6,7 @@ import type { Edge } from './backend.ts'
 import type { ApiRoute } from './openapi-operation.ts'
 import type { OpenApiVersion } from './openapi/document.ts'
 
-/** The route for this document. @param routes all other routes. */
+/** The route that serves the OpenAPI document. @param routes all other routes, which the document describes. */
 export function openApiRoute({ backend, options }: Edge, routes: readonly ApiRoute[]): ApiRoute {
   const written = new Map<OpenApiVersion, string>()
   return {

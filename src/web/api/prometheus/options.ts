@@ -1,7 +1,7 @@
 import type { WriteMessage } from '../../../ingest/receiver/remote-write.ts'
 import type { EdgeOptions } from '../edge/server.ts'
 
-/** The options of the edge from the command line. */
+/** The options of Prometheus' HTTP server and API, from the command line. */
 export type ApiOptions = EdgeOptions &
   Readonly<{
     /**
@@ -33,8 +33,8 @@ export type ApiOptions = EdgeOptions &
     enableQueryCost: boolean
     searchLimitMax: number
     /**
-     * The time range of requests for series and labels, and of searches, if the request gives none; 0: no limit for
-     * lists, and an hour for searches.
+     * The time range of requests for series and labels, and of searches, if the request gives none. With 0, lists cover
+     * all time, and searches the last hour.
      */
     listRangeMsDefault: number
     remoteReadSamplesMax: number
@@ -46,7 +46,7 @@ export type ApiOptions = EdgeOptions &
     appName: string
     /** The seed of the remote-write series cache's hash. Must be random. */
     seed: number
-    /** The memory for series, which also bounds this cache. Default: no limit. */
+    /** The memory budget for series, which also bounds the remote-write series cache. Default: no limit. */
     headBytes?: number
   }>
 

@@ -1,5 +1,5 @@
-// /api/promhive: commands to single actors, on any node of the hive: scrape a target now, evaluate a rule group now,
-// pause either of them.
+// Routes for orders, which are an operator's commands to targets and rule groups: scrape a target now, evaluate a rule
+// group now, or pause either. An order works on any node of a hive.
 import { pauseMsMax, type RuleGroupAddress, type TargetAddress } from '../../../../protocols/bus/control.ts'
 import type { ActiveTarget, RuleGroupStatus } from '../../../../protocols/bus/status.ts'
 import type { RulesData, TargetsData } from '../../../../protocols/http/prometheus-responses.ts'
@@ -59,7 +59,9 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
       `there is no rule group ${quote(name)}${file === '' ? '' : ` in a file ${file}`}`,
     )
   }
-  /** An order about something that does not exist is withdrawn, so that it does not count if that appears later. */
+  /**
+   * Pauses a target or group. If none is found, the pause is withdrawn, so that it does not hit one that appears later.
+   */
   const pause = async <T>(form: Form, give: (forMs: number) => Promise<readonly T[]>): Promise<readonly T[]> => {
     const forMs = pauseOf(form)
     const found = await give(forMs)
@@ -78,8 +80,9 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
 type TargetOrder = (address: TargetAddress) => Promise<readonly ActiveTarget[]>
 
 /**
- * The targets that have this label `job` in a pool of another name, such as those from `promhive add`.
- * @param url '' for all.
+ * Finds the targets whose label `job` equals `job` although their pool has another name, such as those from `promhive
+ * add`.
+ * @param url selects the targets with this scrape URL; '' for all.
  */
 async function labelledElsewhere(
   targets: Edge['backend']['targets'],

@@ -125,8 +125,8 @@ export function partialResponseOf(form: Form): boolean {
 }
 
 /**
- * A client's choices for reading the bucket. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest
- * one in ms.
+ * A client's choices for reading the bucket. With an empty `replicaLabels`, replicas are not merged. `resolution` is
+ * the coarsest resolution that may be read, in milliseconds.
  */
 export type BucketParameters = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto' }>
 

@@ -18,7 +18,7 @@ export type RequestOrigin = Readonly<{
   requester?: Requester
 }>
 
-/** The tools of the handlers; `B` is the part of the backend that they use. */
+/** What Prometheus' routes are built from: options, tools, and `B`, the part of the backend that they use. */
 export type EdgeOf<B> = Readonly<{
   options: ApiOptions
   backend: B

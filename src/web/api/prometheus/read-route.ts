@@ -2,9 +2,9 @@
 //
 // The server's external labels are not stored, so they are taken out of the matchers and added to the results.
 //
-// Two limits of memory apply. The request's body and its decoding count against `memory`, like all HTTP requests. The
-// response counts as query memory, in a `Reservation`. Its `handOver` runs a read and then releases what the storage
-// has reserved for it, so that the result does not count twice when this file reserves it for the encoding.
+// Two memory limits apply. The request's body and its decoding count against `memory`, as for all HTTP requests. The
+// response counts as query memory, in a `Reservation`. `reservation.handOver` runs a read and then releases what the
+// storage reserved for it, so that the result is not counted twice when this file reserves memory to encode it.
 import { chunkedContentType, encodeFrames } from '../../../../protocols/remote/read-chunks.ts'
 import {
   decodeReadRequest,
@@ -86,9 +86,9 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
 }
 
 /**
- * A Thanos sidecar serves the local samples, and leaves the bucket to the store gateway. Both would otherwise download
- * and return the same history. Its requests do not always begin at the oldest local sample: older releases ignore that
- * time, and newer ones learn late that it has moved.
+ * Requests of a Thanos sidecar skip the bucket. The sidecar serves local samples, and Thanos' store gateway serves the
+ * bucket, so both would otherwise return the same history. The sidecar's time range does not prevent this: its older
+ * releases ignore the time of the oldest local sample, and newer ones learn late that this time has moved.
  */
 function isThanosSidecar(userAgent: string): boolean {
   return userAgent.startsWith('Thanos/')
@@ -160,7 +160,7 @@ function errorResponse({ options }: Edge, thrown: unknown): ApiResponse {
   return plainError(thrown.code === 'BAD_REQUEST' || thrown.code === 'QUERY_LIMIT' ? 400 : 500, thrown.message)
 }
 
-/** The memory for decoding each byte of a decompressed request, if that has only short matchers. */
+/** The bytes of memory for decoding one byte of a decompressed request that consists of short matchers. */
 const memoryPerByte = 20
 
 /** Values of ReadRequest.ResponseType. */
@@ -177,7 +177,7 @@ async function samplesResponse(
   for (const wanted of queries) {
     const query = { ...wanted, samplesMax: options.remoteReadSamplesMax }
     const found = await reservation.handOver(() => backend.series.samples(query, reservation))
-    // For the samples, their message, which is copied as it grows, and the compressed message
+    // Room for four copies: the samples, their message (twice, since it is copied as it grows), and the compressed one
     reservation.reserve(4 * copiedBytes(found))
     results.push(found)
   }

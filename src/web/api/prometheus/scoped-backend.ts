@@ -19,7 +19,8 @@ import { mergePairs } from '../../../core/model/label-changes.ts'
 import { withoutSharedSource } from '../../../core/model/series-limits.ts'
 
 /**
- * The parts that are not replaced here have only routes that are closed to tenants, or that reveal nothing about them.
+ * Parts of the backend that are not replaced here stay unrestricted. Their routes are closed to tenants, or reveal
+ * nothing about them.
  */
 export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
   const series = scopedSeries(backend.series, scope)
@@ -68,8 +69,8 @@ function closed(): never {
 }
 
 /**
- * A label of the scope cannot be a request's replica label: another tenant's blocks would pass for those of this
- * server's partner.
+ * Removes the scope's labels from the replica labels that a request names. Otherwise another tenant's blocks would be
+ * merged as if they came from this server's HA partner.
  */
 function keepingApart<Q extends Readonly<{ bucket?: BucketParameters }>>(query: Q, scope: readonly Matcher[]): Q {
   const replicaLabels = query.bucket?.replicaLabels?.filter((label) => !scope.some(({ name }) => name === label))
@@ -129,7 +130,7 @@ function scopedTargets(
   }
   return {
     async active(selection, warnings) {
-      // The series that a shared limit has refused may be those of other tenants
+      // Hides the source of series that a shared limit has refused, because they may belong to other tenants
       const labels = scope.matchers.map(({ name }) => name)
       const found = await targets.active({ ...selection, scope: scope.matchers }, warnings)
       return found.map((target) => ({ ...target, lastError: withoutSharedSource(target.lastError, labels) }))
@@ -155,9 +156,9 @@ function scopedTargets(
 const suffixes = ['', '_total', '_info', '_bucket', '_count', '_sum', '_gcount', '_gsum']
 
 /**
- * Metadata has no labels, so it is shown for the scope's own targets. A target of no tenant, such as
- * kube-state-metrics, may have series of all of them: its metadata is shown for the metrics that the scope has, without
- * the target's labels.
+ * Metadata has no labels of its own, so it is selected by its target. A target of no tenant, such as
+ * kube-state-metrics, may have series of all tenants. Its metadata is shown only for metrics that exist in the scope,
+ * and without the target's labels.
  */
 async function scopedMetadata(
   all: readonly TargetMetadata[],
@@ -200,8 +201,9 @@ function scopedGroup(group: RuleGroupStatus, scope: Scope): RuleGroupStatus {
 const hiddenError = 'the error is hidden, because it may quote series of other tenants'
 
 /**
- * A rule that reads series outside the scope is visible if the labels that it sets are in the scope, or those of one of
- * its alerts. Its empty selectors are hidden, because they name metrics, label values and targets of other tenants.
+ * Restricts a rule that reads series outside the scope. The rule is visible if the labels that it sets, or the labels
+ * of one of its alerts, are in the scope; otherwise the result is null. Its empty selectors are hidden, because they
+ * name metrics, label values and targets of other tenants.
  */
 function scopedRule({ emptySelectors: _hidden, ...rule }: RuleStatus, owner: Labels, scope: Scope): RuleStatus | null {
   const isOwn = scope.includes(owner.length === 0 ? rule.labels : mergePairs(rule.labels, owner))

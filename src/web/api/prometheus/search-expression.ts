@@ -82,7 +82,7 @@ class SearchParser {
     }
     if (kind !== '(') throw this.#problem(`expected term or (, got ${described(this.#token)}`)
     const inner = this.#nested(() => this.#either({ isNegated }))
-    // the token has changed in the meantime
+    // Read again with the wide type, because the compiler does not know that the call above has changed the token
     const after: Token = this.#token
     if (after.kind !== ')') throw this.#problem(`expected ), got ${described(after)}`)
     this.#token = this.#next()
@@ -155,14 +155,14 @@ function described({ kind, text }: Token): string {
 }
 
 /**
- * The sum of scores for each number of words that contribute to it; -1 if the expression can't be satisfied with this
- * number of words.
+ * At index n, the best sum of scores among the alternatives that are satisfied with n words, not counting negated ones;
+ * -1 if there is no such alternative.
  */
 type ScoreSums = Float64Array
 
 /**
  * Scores a value by the alternative of the expression that it satisfies best: the mean score of the alternative's
- * words. A value must not contain words after NOT, which do not contribute to the score.
+ * words. Negated words must be absent from the value, and do not contribute to the score.
  */
 export function expressionScorer(expression: SearchExpression, search: Omit<SearchTerms, 'terms'>): Scorer {
   const match = compile(expression, search)

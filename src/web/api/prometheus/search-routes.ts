@@ -231,7 +231,7 @@ function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: strin
   }
 }
 
-/** For routes whose messages about invalid times do not contain the parameter's name. */
+/** Removes the parameter's name from errors of `run`. Prometheus' search API omits it for invalid times. */
 function bare<T>(run: () => T): T {
   try {
     return run()

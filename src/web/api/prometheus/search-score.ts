@@ -61,9 +61,9 @@ function substringScore(term: string, value: string): number | null {
 }
 
 /**
- * Scores texts that contain all characters of the pattern in order. Runs contribute the square of their length; gaps
- * subtract their share of the text, and the rest after the last run half of its share. Matches greedily from each
- * possible start. Only an equal text scores 1.
+ * Scores texts that contain all characters of the pattern in order. Each run of consecutive matches adds the square of
+ * its length. Each gap subtracts its share of the text, and the text after the last run subtracts half of its share.
+ * Matches greedily from each possible start. Only an equal text scores 1.
  */
 export function subsequenceScore(pattern: readonly string[], value: string, text: readonly string[]): number {
   if (pattern.length === 0) return 1

@@ -49,7 +49,7 @@ export type SeriesQuery = Scoped &
     /** The same as for queries. */
     partialResponse?: boolean
     bucket?: BucketParameters
-    /** Set by callers that need only the present series. */
+    /** Reads only local samples. Set by callers that need only current series. */
     skipsBucket?: boolean
     /** Set when the server checks a selector of its own rules. The metrics then do not count as used. */
     isCheck?: boolean

@@ -1,4 +1,4 @@
-// /api/v1/status, features, notifications, admin.
+// /api/v1/status/*, and Promhive's own status routes for monitors, limits and the bucket.
 import type { HistoryOverview } from '../../../../protocols/http/history-responses.ts'
 import type { MonitorsStatus } from '../../../../protocols/http/monitor-responses.ts'
 import type { BuildInfoData, RuntimeInfoData, TsdbStatusData } from '../../../../protocols/http/prometheus-responses.ts'
@@ -40,7 +40,7 @@ export interface StatusBackend {
   walReplay(): Readonly<{ min: number; max: number; current: number }>
   /** The labels that federation and remote read add to all series. */
   externalLabels(): Labels
-  /** All features except the edge's own categories (api, otlp_receiver, ui). */
+  /** All features except the categories that feature-route.ts adds (api, otlp_receiver, ui). */
   features(): Readonly<Record<string, Readonly<Record<string, boolean>>>>
   /** The program's own metrics, sorted by name. */
   metrics(): Promise<readonly MetricFamily[]>
@@ -52,7 +52,7 @@ export type RuntimeInfo = Readonly<{
   hostname: string
   serverTimeMs: number
   reloadConfigSuccess: boolean
-  /** 0 if there was none. */
+  /** 0 if no configuration has been loaded. */
   lastConfigTimeMs: number
   corruptionCount: number
   /** The number of actors, which corresponds to Go's goroutines. */
@@ -382,6 +382,7 @@ function protoJson(family: MetricFamily): unknown {
   return { name: family.name, help: family.help, type: family.kind.toUpperCase(), metric: [...metrics.values()] }
 }
 
+/** Whether a label only distinguishes the samples within one histogram or summary. */
 function isExtra(name: string, suffix: string, kind: MetricFamily['kind']): boolean {
   return (
     (kind === 'histogram' && suffix === '_bucket' && name === 'le') ||

@@ -14,7 +14,7 @@ const reasonsMax = 10
 export interface TargetSource {
   /** Sorted by pool and URL, unless the selection has limits. */
   active(selection?: TargetSelection, warnings?: Set<string>): Promise<readonly ActiveTarget[]>
-  /** Several entries may be of the same pool, health and reason. */
+  /** Several entries may have the same pool, health and reason. */
   counts(filter: TargetFilter, warnings?: Set<string>): Promise<readonly TargetCount[]>
 }
 

@@ -7,18 +7,19 @@ import type { EdgeClock } from '../../edge/routes.ts'
 export type RpcLimits = Readonly<{
   unaryMax: number
   streamsMax: number
-  /** The limit for unary calls. */
+  /** The time limit of a unary call. */
   timeoutMs: number
-  /** The limit between two messages of a stream. */
+  /** The maximum time between two messages of a stream. */
   streamIdleMs: number
   streamLifetimeMs: number
   readBytesMax: number
   sendBytesMax: number
-  /** The limit for unary calls. */
+  /** The maximum size of the request body of a unary call. */
   bodyBytesMax: number
 }>
 
 export type CallName = Readonly<{ service: string; name: string; isStream: boolean }>
+/** The metrics of one procedure. */
 type Metrics = Readonly<{
   running: Cell
   refused: Cell

@@ -33,7 +33,10 @@ export function rewordError(error: ConnectError): void {
   if (pattern !== undefined) Object.assign(error, { code, rawMessage: error.rawMessage.replace(pattern, replacement!) })
 }
 
-/** @param error of a call that has failed before its first message. */
+/**
+ * Gives a response the headers that Go's library would send.
+ * @param error is set if the call failed before its first message.
+ */
 export function withGoHeaders(
   request: ApiRequest,
   response: UniversalServerResponse,

@@ -26,8 +26,8 @@ const registry = registryOf(servedFiles)
 /** The largest limit that the library accepts. */
 const frameBytesMax = 0xffffffff
 /**
- * The library parses messages itself, so they reserve nothing. A byte of JSON can take 50 bytes, in each of several
- * calls at a time.
+ * The bytes of memory to allow for each byte of a message. The library parses messages itself, so no memory is reserved
+ * for them. A byte of JSON can take 50 bytes once parsed, and several calls may run at once.
  */
 const memoryPerByte = 400
 

@@ -23,6 +23,7 @@ export class Caller {
     })
   }
 
+  /** Describes the entry of the grant that names this caller, such as `group ops`; null if there is none. */
   #entryIn(grant: Grant, groups: ReadonlySet<string>): string | null {
     const { credential, name } = this
     if (credential === 'anonymous') return null
@@ -77,8 +78,8 @@ export const groupNames = (groups: readonly string[]): ReadonlySet<string> =>
   new Set(groups.flatMap((group) => (group.startsWith('/') ? [group, group.slice(1)] : group)))
 
 /**
- * Providers keep the case in which an address was typed. Only ASCII is folded, because the Kelvin sign would become a
- * `k`.
+ * Compares e-mail addresses regardless of case, because identity providers keep the case in which an address was typed.
+ * Only ASCII is folded: `toLowerCase` would turn the Kelvin sign into a `k`.
  */
 function isSameAddress(a: string, b: string): boolean {
   const folded = (text: string): string => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase())

@@ -78,8 +78,8 @@ export class AccessGuard {
   }
 
   /**
-   * Sends a browser that opens a page to the provider. Null for all other requests: a script would take a redirect for
-   * a network error.
+   * Leads a browser that opens a page to the single sign-on. Returns null for all other requests, because a script
+   * would see the redirect as a network error.
    */
   #towardsLogin(request: IncomingMessage): ApiResponse | null {
     const { sessions } = this
@@ -96,8 +96,8 @@ export class AccessGuard {
   }
 
   /**
-   * Logs a few failures a minute for each address. Nobody is blocked for them: passwords are tried at the provider, not
-   * here.
+   * Logs a failed single sign-on, at most a few times a minute for each address. Such failures block nobody, because
+   * passwords are checked by the identity provider.
    */
   noteFailedLogin(request: IncomingMessage, { message }: PromhiveError): void {
     const { failures, logger } = this.#deps
@@ -122,7 +122,10 @@ export class AccessGuard {
     return this.#authenticator.challenge('this server needs a login or a token')
   }
 
-  /** Completes a successful reload of the configuration, so that a failed revocation does not go unnoticed. */
+  /**
+   * Reloads the access file after a successful reload of the configuration. An invalid file fails the request, so that
+   * a revocation that did not take effect is noticed.
+   */
   async reloadAfter(handled: ReturnType<Handler>): Promise<ApiResponse | Streaming> {
     const response = await handled
     const problem = typeof response !== 'function' && response.status === 200 ? this.#source.reload() : null

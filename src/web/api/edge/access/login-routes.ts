@@ -10,7 +10,9 @@ import type { Sessions } from './sessions.ts'
 
 export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route[] {
   const get = { methods: ['GET'], needsReady: false }
-  /** Shows a failure as a page. A redirect to the provider could loop. */
+  /**
+   * Runs one step of the single sign-on. A failure is shown as a page, because a redirect to the provider could loop.
+   */
   const step = async (
     sessions: Sessions,
     run: () => Promise<ApiResponse>,

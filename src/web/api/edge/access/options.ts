@@ -1,4 +1,5 @@
-// The options that the edge reads from `--web.access.file`. src/config/access-config.ts parses and checks the file.
+// The options that the HTTP server takes from `--web.access.file`. src/config/access-config.ts parses and checks the
+// file.
 import type { Right } from '../../../../../protocols/http/caller.ts'
 
 export type Grant = Readonly<{
@@ -32,7 +33,7 @@ export type LoginChecks = Readonly<{
   state: string
   nonce: string
   verifier: string
-  /** If the provider refuses a scope, the login begins again with these. Absent if none can be left out. */
+  /** If the provider refuses a scope, the login restarts with these scopes. Absent if no scope can be left out. */
   fewerScopes?: readonly string[]
 }>
 

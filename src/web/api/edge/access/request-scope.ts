@@ -41,8 +41,8 @@ export class RequestScopes {
     const path = tenantOfPath(request.parameters['account'])
     if (path !== null && caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, path.name, tenants)
     else if (path !== null) filters.push(equals('vm_account_id', path.account), equals('vm_project_id', path.project))
-    // Series that name their own tenants get a scope without conditions, so that their backlogs are accepted like those
-    // of other tenants
+    // With `multitenant` in the path, the series carry their own tenant labels. Such a request gets a scope without
+    // matchers instead of none, so that its backlog of old samples is accepted like that of any tenant
     if (tenants === null && filters.length === 0 && request.parameters['account'] !== 'multitenant') return null
     const scope = new Scope(tenants === null ? filters : [matcherOfValues(caller!.scopeLabel, tenants), ...filters])
     if (forTenants === true) return scope
@@ -52,7 +52,10 @@ export class RequestScopes {
     )
   }
 
-  /** Null stands for all series, including those of no tenant. */
+  /**
+   * Narrows the granted tenants to those that the tenant headers name. Null stands for all series, including those of
+   * no tenant.
+   */
   #chosenTenants({ raw, caller }: Request, granted: readonly string[] | null): readonly string[] | null {
     let tenants = granted
     for (const header of tenantHeaders) {
@@ -72,7 +75,8 @@ export class RequestScopes {
 
   /** Parameters of the URL and of the body all apply, so a client cannot replace those that its gateway adds. */
   #filters({ form, query }: Request): Matcher[] {
-    // A form omits invalid pairs and those over its limit, which must never widen a request.
+    // A form drops pairs that are invalid or over its limit. A dropped filter would widen the request, so it fails
+    // instead.
     if (form.problem !== null && /extra_(label|filters)/.test(query)) form.demand()
     if (form.isEmpty) return []
     const labels = nonEmpty(form, 'extra_label')

@@ -1,4 +1,4 @@
-// What follows from the right that a route declares.
+// Checks the right that a route declares, and decides from it whether requests are audited.
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { isUnsafeMethod } from '../cross-origin.ts'
 import type { Route } from '../routes.ts'

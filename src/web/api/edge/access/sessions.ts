@@ -14,11 +14,11 @@ import { cookieBytesMax, SignedCookies } from './signed-cookies.ts'
 const loginMs = 15 * 60_000
 /** How long the browser remembers that its user signed out. */
 const signedOutMs = 30 * 86_400_000
-/** The page to return to is kept in a cookie. After a login from a longer URL, the user gets the first page. */
+/** The URL to return to after a login is kept in a cookie. If it is longer than this, the user returns to `/`. */
 const returnCharsMax = 2_000
 /**
- * For the session cookie and the URL of the redirect together. By default, nginx refuses a response with more than 4
- * KiB of headers.
+ * The limit for the session cookie and the redirect's URL together. By default, nginx refuses a response with more than
+ * 4 KiB of headers.
  */
 const headerBytesMax = 3_400
 
@@ -67,14 +67,15 @@ export class Sessions {
 
   async begin(request: Pick<IncomingMessage, 'headers'>, to: string, scopes?: readonly string[]): Promise<LoginStep> {
     const { url, checks } = await this.#options.provider.begin(this.#redirectUri, this.userOf(request) === null, scopes)
-    // The text follows the external URL, so a leading slash keeps the redirect on this server.
+    // `to` is appended to the external URL, so a leading slash keeps the redirect on this server.
     const isPath = /^\/[!-~]*$/.test(to) && JSON.stringify(to).length <= returnCharsMax
     const pending: PendingLogin = { ...checks, to: isPath ? to : '/' }
     return { location: url, cookies: [this.#cookies.write(purposeOf(checks.state), pending, loginMs, this.#isSecure)] }
   }
 
   /**
-   * Without a `user`, the step leads to the provider again, with fewer scopes. Rejects with FORBIDDEN or UNAVAILABLE.
+   * Completes a login. If the result has no `user`, it redirects to the provider again, with fewer scopes. Rejects with
+   * FORBIDDEN or UNAVAILABLE.
    * @param query the provider's parameters.
    */
   async finish(
@@ -104,8 +105,8 @@ export class Sessions {
   }
 
   /**
-   * The cookie that ends a session. It is not just deleted, because the provider would sign the user in again without
-   * asking.
+   * The cookie that marks the user as signed out. If the session cookie were only deleted, the provider would sign the
+   * user in again without asking.
    */
   end(): string {
     return this.#cookies.write('session', null, signedOutMs, this.#isSecure)
@@ -116,7 +117,8 @@ export class Sessions {
   }
 
   /**
-   * Keeps all groups if they fit, so that a new grant applies without another login; otherwise those that have grants.
+   * Encodes the session in the most complete form that fits into `bytesWanted`. All groups are kept if possible, so
+   * that a new grant applies without another login; otherwise only the groups that have grants, by name or by hash.
    */
   #sessionCookie({ claims = {}, ...user }: Identity, bytesWanted: number): string {
     const groups = [...groupNames(user.groups)].filter((group) => this.#grantedGroups.get(hashOf(group)) === group)
@@ -138,5 +140,5 @@ export class Sessions {
 /** Each login has its own cookie, because several tabs may sign in at once. */
 const purposeOf = (state: string): string => `login${state.slice(0, 8)}`
 
-/** Only names from the access file get into a cookie this way, so 48 bits keep them apart. */
+/** Only groups that the access file names are stored as hashes, so 48 bits are enough to avoid collisions. */
 const hashOf = (group: string): string => hash('sha256', group, 'base64url').slice(0, 8)

@@ -1,4 +1,4 @@
-// The labels that dashboards are generated from, in all local samples.
+// Looks up the labels from which dashboards are generated, over all time but only in local storage, not in the bucket.
 import { Cancel } from '../../../../core/base/cancel.ts'
 import type { Matcher } from '../../../../core/model/matcher.ts'
 import { maxTimeMs, minTimeMs } from '../parameters.ts'

@@ -19,8 +19,8 @@ export type DashboardSource = LabelLookups &
 
 export interface DashboardsBackend {
   /**
-   * @param metrics returns only dashboards with at least one of these metrics, sorted by their number; [] for all
-   * dashboards.
+   * @param metrics selects the dashboards that show at least one of these metrics, sorted by how many they show; [] for
+   * all dashboards.
    */
   list(metrics: readonly string[]): Promise<DashboardList>
   /** Throws NOT_FOUND, like `file`. */
@@ -31,7 +31,7 @@ export interface DashboardsBackend {
   source(uid: string): Promise<Readonly<{ text: string; version: string }>>
   /** Null without --web.enable-dashboard-editing. */
   readonly editing: (() => Promise<DashboardEditing>) | null
-  /** The shared dashboards and those of the scope's tenants, with built-in ones for other data. */
+  /** A view for a scope: the shared dashboards, those of the scope's tenants, and built-in ones made from `source`. */
   over(source: DashboardSource, scope: Scope): DashboardsBackend
 }
 
@@ -89,7 +89,7 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
   ]
 }
 
-/** A caller who may edit only for some tenants can save only copies of other dashboards. */
+/** Marks a dashboard as read-only if the caller may edit only for other tenants. The caller can still save a copy. */
 function forCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(
   dashboard: T,
   caller: ApiRequest['caller'],

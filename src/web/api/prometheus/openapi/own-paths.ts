@@ -38,7 +38,7 @@ const failure: Content = {
   'text/plain': text,
 }
 
-/** The document's base URL ends in /api/v1, as in Prometheus. So each of these paths has its own. */
+/** The document's base URL ends in /api/v1, as in Prometheus. These paths are not below it, so each sets `servers`. */
 export function ownPaths(serverUrl: string): Record<string, Schema> {
   const paths: Record<string, Record<string, unknown>> = {}
   for (const topic of ownTopics) {

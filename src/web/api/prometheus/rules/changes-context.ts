@@ -1,4 +1,5 @@
-// What the metadata of targets and senders says about the series that "what changed" compares.
+// Collects what /api/promhive/changes needs from the metadata of targets and senders: the declared types of metrics,
+// and the targets of the monitoring system itself, whose series rank last.
 import { labelValue } from '../../../../core/model/labels.ts'
 import type { ChangesQuery } from '../query-routes.ts'
 import type { TargetsBackend } from '../target-routes.ts'
@@ -6,7 +7,7 @@ import type { TargetsBackend } from '../target-routes.ts'
 /** Promhive, Prometheus and Alertmanager expose one of these, whatever their jobs are called. */
 const monitoringMetrics = ['prometheus_build_info', 'alertmanager_build_info']
 
-/** @param aboutJob if it is a job of the monitoring, no targets rank last. */
+/** @param aboutJob the job under investigation. If it belongs to the monitoring system, no targets rank last. */
 export async function changesContext(
   targets: TargetsBackend,
   aboutJob: string,

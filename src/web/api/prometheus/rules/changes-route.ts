@@ -15,9 +15,12 @@ const limitDefault = 100
 /** The default baseline is this many times as long as the range, but not shorter than `baselineMsMin`. */
 const baselineRanges = 2
 const baselineMsMin = 30 * 60_000
-/** Both are divided into steps of one length. So this bounds the steps, to fewer than a range query may have. */
+/**
+ * The range and the baseline are divided into steps of the same length. So limiting the ratio of their lengths keeps
+ * the number of steps below the limit of a range query.
+ */
 const lengthRatiosMax = { baselineToRange: 10_000, rangeToBaseline: 1_000 }
-/** About a hundred years, which a range selector can have. */
+/** About a hundred years: a length that a range selector can still express. */
 const lengthMsMax = 36_500 * 86_400_000
 const selectorsMax = 100
 
@@ -49,7 +52,7 @@ export function changesRoute(edge: Edge): Route {
   }
 }
 
-/** Buckets can be most of the series. If they exceed a limit, a ranking without them is better than none. */
+/** Histogram buckets can be most of the series. If they make the query exceed a limit, it is repeated without them. */
 async function changesWithinLimits(
   { backend: { queries } }: Edge,
   query: Omit<ChangesQuery, 'comparesBuckets'>,
@@ -67,7 +70,7 @@ async function changesWithinLimits(
 
 function timesOf(form: Form, nowMs: number): Pick<ChangesQuery, 'startMs' | 'endMs' | 'baselineMs'> {
   const startMs = timeOf(form, 'start')
-  // In the future, all series would seem to have ended
+  // The end is limited to the present, because all series would seem to have ended in the future
   const endMs = Math.min(timeOf(form, 'end'), Math.floor(nowMs))
   if (startMs >= nowMs) throw invalidParameter('start', 'must be in the past')
   if (endMs <= startMs) throw invalidParameter('end', 'must be after the start')

@@ -20,7 +20,7 @@ import type { ApiRequest, Route } from '../../edge/routes.ts'
 import { invalidParameter, limitOf, maxTimeMs, minTimeMs, timeOr } from '../parameters.ts'
 import type { QueryLanguage } from '../query-routes.ts'
 
-/** At whose address a request has arrived. */
+/** The address at which a request has arrived: the server's, or that of its embedded Alertmanager. */
 type Port = 'server' | 'alertmanager'
 
 /**

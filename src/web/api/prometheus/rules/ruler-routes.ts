@@ -9,9 +9,9 @@ import type { ApiRequest, Route } from '../../edge/routes.ts'
 import { expectedVersionOf, ownerOf, yamlText } from '../../edge/saved-documents.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 
-/** `tenant` is '' for none. */
+/** `tenant` is '' for a group that belongs to no tenant. */
 export type GroupAddress = Readonly<{ tenant: string; namespace: string; name: string }>
-/** `expected` is the version that is replaced; null if there must be none; undefined for any. */
+/** `expected` is the version to replace: null if the group must not exist yet, undefined to replace any version. */
 export type GroupChange = Readonly<{
   tenant: string
   namespace: string
@@ -29,12 +29,12 @@ export interface RulerBackend {
   /** The group as it was sent. */
   source(address: GroupAddress): Readonly<{ text: string; version: string }> | null
   versions(address: GroupAddress): readonly VersionData[]
-  /** Throws NOT_FOUND. */
+  /** The text of an earlier version. Throws NOT_FOUND. */
   earlier(address: GroupAddress, version: string): string
   save(change: GroupChange, text: string): Promise<Saved>
   /**
-   * Takes a group with one rule. If that group exists, the rule replaces the one at a position, or with null is
-   * appended.
+   * Saves one rule. `text` is a group with only that rule. If the group exists, the rule replaces the one at the
+   * position `replaced`, or is appended if `replaced` is null.
    */
   saveRule(change: GroupChange, text: string, replaced: number | null): Promise<Saved & SavedRuleData>
   remove(change: GroupChange, name: string): Promise<void>
@@ -43,8 +43,8 @@ export interface RulerBackend {
 type Handle = (ruler: RulerBackend, request: ApiRequest) => ApiResponse | Promise<ApiResponse>
 
 /**
- * Grafana appends the first to the URL of its data source, and mimirtool the second to its address, which may end in
- * /mimir.
+ * Grafana appends the first prefix to the URL of its data source. mimirtool appends the second to its address, which
+ * gives the third if that address ends in /mimir.
  */
 const prefixes = ['/config/v1/rules', '/prometheus/config/v1/rules', '/mimir/prometheus/config/v1/rules']
 
@@ -115,7 +115,7 @@ const yaml = (body: string, headers = {}): ApiResponse => ({
   headers: { 'Cache-Control': 'no-store', ...headers },
 })
 const accepted: ApiResponse = { ...success(null), status: 202 }
-/** Grafana tells a missing group from a missing API by this text. */
+/** Grafana uses this text to distinguish a missing group from a missing API. */
 const noGroup = plainError(404, 'group does not exist')
 
 const listGroups: Handle = async (ruler, request) =>

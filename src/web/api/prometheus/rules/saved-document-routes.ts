@@ -1,18 +1,19 @@
-// Shows the administrator what each tenant has saved, and removes it. That is never automatic, because grants may come
-// from a provider of logins, and a mistake in the access file must not stop a team's alerts.
+// Lets the administrator list and remove what each tenant has saved. Documents are never removed automatically when a
+// tenant disappears: grants may come from an identity provider, and a mistake in the access file must not stop a team's
+// alerts.
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 import { demanded } from '../target-routes.ts'
 
-/** `tenant` is '' for none. */
+/** `tenant` is '' for a document that belongs to no tenant. */
 export type DocumentData = Readonly<{ tenant: string; kind: string; name: string; author: string; timeMs: number }>
 
 export interface DocumentsBackend {
   /** @param tenant default: all. */
   list(tenant?: string): readonly DocumentData[]
-  /** Rejects with UNAVAILABLE; some documents may be removed then. */
+  /** Rejects with UNAVAILABLE, in which case some documents may already have been removed. */
   removeAll(tenant: string, author: string): Promise<void>
 }
 
