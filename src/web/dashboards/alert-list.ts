@@ -2,7 +2,7 @@
 import type { AlertListOptions } from '../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf, recordOf, textOf, textsOf, type Json } from './json.ts'
 
-/** By Grafana's numbers. */
+/** The sort orders, by the numbers that Grafana has for them. */
 const orders: Readonly<Record<number, AlertListOptions['order']>> = {
   1: 'name',
   2: 'nameDescending',
@@ -25,7 +25,7 @@ export function alertListOf(options: Json): AlertListOptions {
 
 /** Grafana's other states do not occur in the alerts of Prometheus. */
 function statesOf(filter: Json): readonly string[] {
-  // Grafana's earlier alerting says `alerting` for firing, and shows all states if none is chosen
+  // Grafana's legacy alerting calls the firing state `alerting`, and shows all states if none is chosen
   const isEarlier = 'alerting' in filter && !('firing' in filter)
   if (isEarlier && !Object.values(filter).includes(true)) return ['firing', 'pending']
 

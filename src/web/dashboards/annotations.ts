@@ -1,10 +1,10 @@
 // Annotations of a dashboard: queries whose results are marks in its graphs.
-// Those that people write in Grafana lie in its database, not in the file.
+// Annotations that people write by hand are in Grafana's database and not in the file, so they are not imported.
 import type { AnnotationData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 import type { SourceOf } from './sources.ts'
 
-/** Most annotations that are shown, because more could not be distinguished. */
+/** The maximum number of annotation queries that are shown. More could not be told apart. */
 const annotationsMax = 20
 
 export const annotationsOf = (dashboard: Json, sourceOf: SourceOf): readonly AnnotationData[] =>

@@ -64,7 +64,9 @@ export function dashboardOf(
   }
 }
 
-/** The dashboard's own settings that are not supported. Rows cannot show theirs, so these are listed too. */
+/**
+ * The dashboard's own settings that are not supported. Those of rows are included, because a row cannot show remarks.
+ */
 function remarksOf(file: Json, calendar: CalendarData, panels: DashboardData['panels']): string[] {
   const remarks: string[] = []
   if (!isZone(calendar.zone)) remarks.push(`the time zone ${calendar.zone}`)
@@ -77,7 +79,7 @@ function remarksOf(file: Json, calendar: CalendarData, panels: DashboardData['pa
   return remarks
 }
 
-/** The day as `Date` numbers it. The default is Monday. */
+/** The first day of the week, numbered as by `Date`. The default is Monday. */
 function weekStartOf(name: unknown): CalendarData['weekStart'] {
   if (name === 'sunday') return 0
   return name === 'saturday' ? 6 : 1
@@ -93,7 +95,7 @@ function calendarOf({ timezone, weekStart, fiscalYearStartMonth }: Json): Calend
 }
 
 function isZone(timeZone: string): boolean {
-  // The first use of `Intl` costs memory
+  // The usual zones are accepted without `Intl`, whose first use costs memory
   if (/^(utc)?$/i.test(timeZone)) return true
   try {
     return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone !== ''

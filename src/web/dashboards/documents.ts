@@ -1,4 +1,4 @@
-// Reads the dashboards in a file below --web.dashboards. The file is JSON as Grafana exports it, the answer of its API,
+// Reads the dashboards in a file below --web.dashboards. The file is JSON as Grafana exports it, a response of its API,
 // a resource of its new API, or YAML with ConfigMaps that hold such JSON.
 //
 // Grafana has two formats: the classic one with `panels` or `rows`, and a new one with `elements` and `layout`.
@@ -51,7 +51,8 @@ export function documentsOf(text: string, file: string): readonly Document[] {
 }
 
 /**
- * The file lists providers of dashboards, or data sources. Before Grafana 5, the list of providers was the whole file.
+ * Whether a YAML file is one of Grafana's provisioning files, which list providers of dashboards or data sources.
+ * Before Grafana 5, the list of providers was the whole file.
  */
 const isProvisioning = (yaml: string): boolean =>
   !/^(kind|panels|rows):/m.test(yaml) && /^(providers:|datasources:|[- ] type: *['"]?file\b)/m.test(yaml)
@@ -102,7 +103,7 @@ function ofYaml(text: string, file: string): readonly Found[] {
 
 /**
  * Cuts out the text block below each `name.json: |`, and leaves its index in `blocks` as the key's value. These blocks
- * are long dashboards, for which the YAML parser would take most of a second in a typical cluster.
+ * are long dashboards: for those of a typical cluster, the YAML parser would take most of a second.
  */
 function withoutDashboards(text: string): Readonly<{ short: string; blocks: readonly string[] }> {
   const blocks: string[] = []

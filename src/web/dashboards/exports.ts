@@ -17,7 +17,7 @@ export function withLibraryModel(panel: Json, dashboard: Json): Json {
   const model = libraryModelOf(panel, dashboard)
   if (model !== null) return { ...panel, ...model, ...defined<Json>({ id: panel['id'], gridPos: panel['gridPos'] }) }
   const { uid, name } = recordOf(panel['libraryPanel'])
-  // Older files have a whole copy beside the reference
+  // In older files, the panel has a full copy of the library panel besides the reference
   const isReference = uid !== undefined && !('targets' in panel) && !('options' in panel)
   return isReference ? { ...panel, type: 'library-panel', title: textOf(panel['title']) || name } : panel
 }

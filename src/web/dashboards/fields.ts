@@ -127,8 +127,8 @@ export const unknownMatchers = (overrides: readonly Json[]): readonly string[] =
     .filter((id) => id !== '' && !matchers.some((known) => known === id))
 
 /**
- * Grafana saves a click in a legend as an override that hides all other series. It is ignored here, because viewers
- * could not bring these series back.
+ * Whether an override is a click on the legend that Grafana has saved, which hides all other series. Such overrides are
+ * ignored, because viewers could not bring these series back.
  */
 export const isSavedSelection = ({ __systemRef: origin }: Json): boolean => origin === 'hideSeriesFrom'
 

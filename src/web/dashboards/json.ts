@@ -1,5 +1,5 @@
 // Reads values from JSON files that may have any content.
-// Each function returns its type, and a harmless default if the file has another one.
+// Each function returns a value of its type, or a harmless default if the JSON has another type there.
 
 export type Json = Readonly<Record<string, unknown>>
 
@@ -26,7 +26,7 @@ export function numberOf(value: unknown): number | null {
   return Number.isFinite(found) ? found : null
 }
 
-/** Removes undefined members, so that answers stay short. */
+/** Removes undefined members, so that responses stay short. */
 export function defined<T extends object>(value: { readonly [K in keyof T]: T[K] | undefined }): T {
   return Object.fromEntries(Object.entries(value).filter(([, one]) => one !== undefined)) as T
 }

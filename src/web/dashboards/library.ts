@@ -24,12 +24,12 @@ import { jobDashboard, jobUid } from './own/job.ts'
 type SourceFile = Readonly<{
   /** Relative to the directory. */
   path: string
-  /** By default it comes from the path. */
+  /** Default: the folder is derived from the path. */
   folder?: string
   sizeBytes: number
   /** Changes when the file does. */
   version: string
-  /** Why the file is not to be read. */
+  /** The reason why the file must not be read, if there is one. */
   problem?: string
   /** The Kubernetes namespace, for a file in a ConfigMap. */
   namespace?: string
@@ -39,18 +39,18 @@ type SourceFile = Readonly<{
 
 /** Files below a directory, or in ConfigMaps. */
 export interface DashboardFiles {
-  /** The flag that names them. */
+  /** The flag that configures this source. */
   readonly name: string
   /** Throws if the directory cannot be read. */
   list(): readonly SourceFile[]
   /** Null if the file has gone, or is a link to a place outside of the directory. */
   read(path: string): string | null
   /**
-   * Why the server cannot replace a file, or for the path '' add one; '' if it can. Missing if the files are in
-   * ConfigMaps.
+   * The reason why the server cannot replace this file, or cannot add a file if `path` is ''. Returns '' if it can.
+   * Sources in ConfigMaps lack this method.
    */
   whyReadOnly?(path: string): string
-  /** Precedes the paths in messages, to tell them from those of --web.dashboards. */
+  /** Precedes the paths in messages, to distinguish them from the paths of --web.dashboards. */
   readonly prefix?: string
 }
 
@@ -127,7 +127,7 @@ export class DashboardLibrary {
 
   /**
    * @param metrics list only dashboards that show one of these, those with the most first; empty: list all.
-   * @param exists returns which of the metrics that built-in dashboards need exist.
+   * @param exists is given the metrics that built-in dashboards need, and returns those that exist.
    * @param viewer as for `open` and `file`. Default: one who sees everything.
    */
   async list(
@@ -200,7 +200,7 @@ export class DashboardLibrary {
     return linked
   }
 
-  /** Reads the first wanted dashboard from its file. */
+  /** Reads the first dashboard for which `isWanted` holds from its file; null if there is none. */
   #find(files: readonly FileEntry[], isWanted: (entry: Entry, file: FileEntry) => boolean): Located | null {
     for (const file of files) {
       const entry = file.entries.find((one) => isWanted(one, file))
@@ -254,7 +254,7 @@ export class DashboardLibrary {
         if (first.entry !== entry)
           problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${first.file}, which is shown` })
 
-        // Without a folder of its own, the first dashboard takes that of the one that it hides. So a saved, edited
+        // If the shown dashboard has no folder, it takes the folder of the one that it hides. So an edited and saved
         // version stays in the folder of its original
         const listed = { ...first.entry.listed, uid, folder: first.entry.listed.folder || folder }
         shown.set(uid, { ...first, entry: { ...first.entry, listed } })
@@ -333,13 +333,13 @@ export class DashboardLibrary {
       }
       return { ...file, stamp, problem: encodingProblem(text), entries, source }
     } catch (thrown) {
-      // Without a stamp, the next check reads the file again
+      // If the file is only inaccessible for now, the empty stamp makes the next check read it again
       return { ...failed(messageOf(thrown)), ...(isInaccessible(thrown) && { stamp: '' }) }
     }
   }
 }
 
-/** The second uid of a dashboard in a ConfigMap, which no other namespace has. */
+/** An alternative uid for a dashboard in a ConfigMap, which cannot collide with those of other namespaces. */
 const namespacedUid = (uid: string, { namespace }: Readonly<{ namespace?: string | undefined }>): string =>
   namespace === undefined ? uid : `${uid}~${namespace}`
 

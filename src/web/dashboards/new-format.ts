@@ -35,7 +35,7 @@ const variableTypes: Readonly<Record<string, string>> = {
 }
 const columns = 24
 
-/** Where a layout is. `depth` counts the rows and tabs around it. */
+/** What the conversion of a layout needs from its surroundings. `depth` counts the rows and tabs around it. */
 type Context = Readonly<{ elements: Json; variables: SectionVariables; renames: Renames; depth: number }>
 
 /** @param spec with `elements` and `layout`. */
@@ -96,8 +96,8 @@ function variableQuery(kind: unknown, spec: Json): unknown {
 const queryText = (spec: Json): unknown => ('query' in spec ? spec['query'] : spec['__legacyStringValue'])
 
 /**
- * The data source of a query. Its type is in `group`, or in the first versions of the format in `kind`. Later, `kind`
- * is just `DataQuery`, which names no type.
+ * The data source of a query. Its type is in `group`, or in `kind` in the first versions of the format. In later
+ * versions, `kind` is always `DataQuery`, which is not a type.
  */
 function sourceOf(query: Json): Json {
   const type = textOf(query['group']) || textOf(query['kind'])

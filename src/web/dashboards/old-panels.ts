@@ -107,7 +107,7 @@ function withFieldConfig(panel: Json, options: Json): Json {
   }
 }
 
-/** What an old graph says about single series. @param right the settings of the right axis. */
+/** Converts an old graph's settings for individual series to overrides. @param right the settings of the right axis. */
 function graphOverrides(panel: Json, right: Json): Json[] {
   const legend = recordOf(panel['legend'])
   const overrides: Json[] = []
@@ -294,7 +294,7 @@ function oldMappings(from: Json): readonly Json[] {
   return numberOf(from['mappingType']) === 2 ? ranges : values
 }
 
-/** The unit that shows the text after or before a value. */
+/** Converts a singlestat's `prefix` or `postfix` to a unit that shows the same text. */
 function affixUnit(panel: Json): string {
   const prefix = textOf(panel['prefix'])
   const postfix = textOf(panel['postfix']).trim()

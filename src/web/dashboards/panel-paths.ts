@@ -1,8 +1,8 @@
-// Panels are copied and reordered when a file is converted. Each copy carries the path of its original, by which edits
-// find that.
+// Panels are copied and reordered when a file is converted. Each copy carries the path of the original in the file, so
+// that edits can find the original.
 import { listOf, recordOf, type Json } from './json.ts'
 
-/** A symbol survives copies by spreading, but cannot come from a file or end up in one. */
+/** The path is stored under a symbol, which survives copying by `...`, but is never read from or written to JSON. */
 const key = Symbol('path')
 type Marked = Json & Readonly<{ [key]?: string }>
 

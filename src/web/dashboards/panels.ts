@@ -51,7 +51,7 @@ export type PanelContext = Readonly<{
   byId: ReadonlyMap<number, Json>
   /** The version of Grafana's format in which the file was saved. */
   schemaVersion: number
-  /** Prometheus data sources that the dashboard tells apart, although this server responds for all of them. */
+  /** Prometheus data sources that probably mean different servers, although this server is queried for all of them. */
   distinctSources: ReadonlySet<string>
   /** Returns remarks on the unsupported uses of variables in a text. */
   variableRemarks: VariableRemarks
@@ -157,14 +157,14 @@ export function panelOf(
   }
 }
 
-/** How many repetitions of a panel fit into a row. Old files give their least width instead, out of 24 columns. */
+/** How many repetitions of a panel fit into a row. Old files give their minimum width instead, out of 24 columns. */
 function maxPerRowOf(panel: Json): number {
   const minSpan = numberOf(panel['minSpan'])
   const fitting = minSpan === null ? 4 : Math.max(1, Math.floor(24 / minSpan))
   return numberOf(panel['maxPerRow']) ?? fitting
 }
 
-/** Kinds of panels that draw no element for a single series, which could carry its links. */
+/** Kinds of panels that cannot show data links, because they draw no clickable element for each series. */
 const withoutDataLinks: readonly PanelKind[] = ['heat', 'histogram', 'timeline']
 const unsupportedCells: Readonly<Record<string, string>> = {
   sparkline: 'sparklines in cells',
@@ -295,7 +295,7 @@ function tableOptions(options: Json) {
   }
 }
 
-/** An old table names the column by its number. */
+/** The column by which a table is sorted. An old table names the column by its number. */
 function tableOrder(options: Json): PanelOptions['sortBy'] {
   const oldSort = recordOf(options['oldSort'])
   const column = numberOf(oldSort['col'])

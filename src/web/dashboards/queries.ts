@@ -16,7 +16,7 @@ export type PanelQueries = Readonly<{
   transformations: readonly Json[]
 }>
 
-/** Panels may reuse each other's results in a circle. */
+/** Bounds the recursion, because panels may reuse each other's results in a cycle. */
 const reuseDepthMax = 3
 /** Where the queries of SQL databases, InfluxDB, Graphite and others have their text. */
 const foreignQueryKeys = ['query', 'rawSql', 'measurement', 'target']
@@ -56,7 +56,7 @@ export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<num
       return []
     }
 
-    // The data source of a panel takes precedence over those that are left in its queries
+    // The panel's data source takes precedence, because its queries may still name an earlier one
     if (target['hide'] !== true) sources.add((source.kind !== 'other' && source.name) || given.name)
     return [queryOf(target, expr, i)]
   })

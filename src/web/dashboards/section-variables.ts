@@ -4,7 +4,7 @@
 import { variableReference } from '../../../protocols/http/dashboards/syntax.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
-/** The names of a section's variables, by their names in the file. */
+/** Maps the name of a section's variable in the file to its name in the converted dashboard. */
 export type Renames = ReadonlyMap<string, string>
 
 const nameOf = (variable: Json): string => textOf(recordOf(variable['spec'])['name'])

@@ -1,4 +1,5 @@
-// Finds the data source of a panel. Every Prometheus data source stands for this server; other sources are named.
+// Classifies the data sources of a dashboard. Every Prometheus data source stands for this server. For other sources,
+// only a name is kept, for remarks.
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
 const prometheusTypes = /prometheus|victoriametrics-(metrics-)?datasource|mimir|thanos|cortex/i
@@ -25,7 +26,7 @@ export type SourceOf = (datasource: unknown) => Source
 
 /** Returns a function that classifies the `datasource` of a panel, query or variable: a name, or `{ type, uid }`. */
 export function sourcesOf(dashboard: Json): SourceOf {
-  /** Type of the data source by the name of the variable that selects it. */
+  /** For each variable that selects a data source, the type of that source. */
   const variables = new Map<string, string>()
   for (const input of recordsOf(dashboard['__inputs'])) variables.set(textOf(input['name']), textOf(input['pluginId']))
   for (const { type, name, query } of recordsOf(recordOf(dashboard['templating'])['list']))

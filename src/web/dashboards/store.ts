@@ -23,7 +23,7 @@ export type WritableFiles = Readonly<{ files: DashboardFiles; folder: DocumentFo
 export type StoreDependencies = Readonly<{
   library: Pick<DashboardLibrary, 'origin' | 'invalidate'>
   saved: WritableFiles
-  /** --web.dashboards of a lone node; null in a hive. */
+  /** The directory of --web.dashboards on a single server; null in a hive. */
   given: WritableFiles | null
   /** Null outside a hive. */
   sharing: Sharing | null
@@ -75,7 +75,7 @@ export class DashboardStore {
     const { uid, expected, author } = change
     const origin = await this.#origin(uid)
     const current = origin === null ? null : versionOf(origin.text)
-    // The response to this change may have been lost
+    // The client may be repeating a change whose response was lost
     const isRepeated = origin?.readOnly === '' && origin.text === change.text
     if (current !== expected && !isRepeated)
       throw refusal(
@@ -90,7 +90,7 @@ export class DashboardStore {
     const { files, folder, path } = origin === null ? this.#newFile(change) : this.#fileOf(change, origin)
     // An unchanged text still resolves a conflict between nodes
     if (isRepeated && (current !== expected || conflict === undefined)) return current!
-    // Without a uid in its text, a dashboard is known by the path of its file
+    // A dashboard without a uid in its text is identified by its path. So it needs a uid if it goes to another source
     const needsUid = !hasUid && files !== origin?.files
     const text =
       needsUid && change.text !== null

@@ -39,8 +39,8 @@ export class AccessFile implements AccessSource {
   #checkedMs: number
   #isValid = true
   /**
-   * Why the last reload could not read a file. The file's version does not change when that passes, so each check tries
-   * again.
+   * The error if the last reload failed because a file was inaccessible; otherwise null. A file's version does not
+   * change when it becomes accessible again, so each check reloads while this is set.
    */
   #inaccessible: string | null = null
   /** The issuers keep their keys while the section `jwt` is unchanged. */
@@ -84,7 +84,7 @@ export class AccessFile implements AccessSource {
   }
 
   #verifierOf(configs: readonly JwtConfig[]): AccessOptions['verifyJwt'] {
-    // Only the options of the clients show their secrets.
+    // The configurations hide their secrets in JSON. The HTTP client options reveal them, so a new secret is noticed.
     const section = JSON.stringify([configs, configs.map(toHttpClientOptions)])
     return async (token) => {
       if (this.#jwt?.section !== section)
@@ -134,7 +134,7 @@ function readConfig(path: string, replicaLabels: readonly string[] = []) {
   return config
 }
 
-/** A missing file has a version too, so that it is reported only once. */
+/** A missing file gets a constant version, so that it is reported only once. */
 function versionOf(path: string): string {
   try {
     return webFiles.version(path)

@@ -5,7 +5,7 @@ import type { ClaimsConfig } from '../../config/provider-config.ts'
 
 export type Claims = Readonly<Record<string, unknown>>
 
-/** Say whether the user owns the address. `xms_edov` is that of Microsoft Entra. */
+/** The claims that say whether the user owns the e-mail address. `xms_edov` is Microsoft Entra's. */
 export const verificationClaims = ['email_verified', 'xms_edov']
 /** Claims about the token itself, which do not help to write a grant. */
 const protocolClaims =

@@ -31,8 +31,8 @@ export class OidcProvider implements IdentityProvider {
   readonly #secret: Secret
   readonly #clients = new Map<ClientAuthMethod, Promise<Configuration>>()
   /**
-   * The method that the provider accepted last. Google refuses the percent-encoding that the standard demands of the
-   * basic one.
+   * The client authentication method that the provider accepted last. The default is `client_secret_post`, because
+   * Google refuses the percent-encoding that the standard demands for `client_secret_basic`.
    */
   #method: ClientAuthMethod
 
@@ -66,8 +66,8 @@ export class OidcProvider implements IdentityProvider {
       code_challenge_method: 'S256',
       ...(asksAgain && { prompt: 'login' }),
     })
-    // Keycloak lists the scopes of all clients in its realm, and refuses those that this client lacks. It does not say
-    // which.
+    // Keycloak advertises the scopes of all clients in its realm, and refuses those that this client lacks, without
+    // saying which. So after a refusal, the login is retried without the last scope.
     return {
       url: url.href,
       checks: { ...checks, ...(!isConfigured && scopes.length > 0 && { fewerScopes: scopes.slice(0, -1) }) },
@@ -104,8 +104,8 @@ export class OidcProvider implements IdentityProvider {
   }
 
   /**
-   * Exchanges the code for tokens. A provider may offer both methods, but accept only the one that the client was
-   * registered with.
+   * Exchanges the code for tokens. Tries both client authentication methods unless one is configured, because a
+   * provider may offer both, but accept only the one that the client was registered with.
    */
   async #redeem(url: string, { state, nonce, verifier }: LoginChecks): ReturnType<typeof authorizationCodeGrant> {
     const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier }
@@ -153,8 +153,8 @@ export class OidcProvider implements IdentityProvider {
 }
 
 /**
- * Keycloak has roles only in the access token. Like the ID token, it came straight from the provider, so its signature
- * is not needed.
+ * The claims of the access token, because Keycloak has roles only there. Like the ID token, it came straight from the
+ * provider, so its signature need not be checked.
  */
 function accessClaims(token: string, issuer: string): Claims {
   try {

@@ -9,7 +9,7 @@ const responseBytesMax = 1 << 20
 export type ProviderFetch = (url: string, options?: RequestInit) => Promise<Response>
 
 export function providerFetch(section: HttpClientValue): ProviderFetch {
-  // Sections without such settings may rely on Node's switch for proxies, which only its own client obeys.
+  // A section without HTTP settings may rely on Node's --use-env-proxy, which only Node's own `fetch` obeys.
   const hasNodeProxy =
     process.env['NODE_USE_ENV_PROXY'] === '1' ||
     [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').includes('--use-env-proxy')
@@ -39,7 +39,7 @@ export function providerFetch(section: HttpClientValue): ProviderFetch {
   }
 }
 
-/** The cause has the detail, such as `connect ECONNREFUSED` after `fetch failed`. */
+/** An error's message with that of its cause, which has the detail: `fetch failed: connect ECONNREFUSED`. */
 export const reasonOf = (thrown: unknown): string =>
   thrown instanceof Error && thrown.cause instanceof Error
     ? `${thrown.message}: ${thrown.cause.message}`

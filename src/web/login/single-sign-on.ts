@@ -11,7 +11,7 @@ import { decodeText } from '../../core/base/text-file.ts'
 import type { OidcConfig } from '../../config/provider-config.ts'
 import { makeDirectory } from '../../core/ports/node/make-directory.ts'
 
-/** Every user has a cookie, with which a short secret could be found by trying. */
+/** Every user holds a signed cookie, from which a short secret could be found by brute force. */
 const cookieSecretCharsMin = 32
 
 /** Where the secret for cookies comes from if the access file names none. */
@@ -30,7 +30,7 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
       ? null
       : readSecret('cookie_secret_file', config.cookie_secret_file, cookieSecretCharsMin)
   const provider = onFirstUse(async () => new (await import('./oidc-provider.ts')).OidcProvider(config, clientSecret))
-  // Another provider, client secret or meaning of the claims ends all sessions.
+  // The key depends on these settings, so a change of the provider, client secret or claims ends all sessions.
   const context = JSON.stringify([
     'cookies',
     config.issuer,
@@ -68,7 +68,7 @@ function readSecret(key: string, path: string, charsMin: number): Secret {
 
 /**
  * Returns a function that gives the secret. The file is read or created on first use, when the program has locked its
- * directory. If a shortage prevents the write, each later use repeats it.
+ * directory. If the write fails for lack of a resource such as disk space, each later use tries again.
  */
 export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
   let secret: string | null = null
@@ -77,7 +77,7 @@ export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: strin
     const isFirstUse = secret === null
     if (secret === null) {
       const found = path === undefined ? '' : (ifUsable(() => readFileSync(path, 'utf8')) ?? '')
-      // A new secret only makes users sign in again.
+      // An invalid file is simply replaced, because a new secret only makes users sign in again.
       needsWrite = !/^[0-9a-f]{64}$/.test(found)
       secret = needsWrite ? randomBytes(32).toString('hex') : found
     }

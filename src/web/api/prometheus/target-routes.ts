@@ -1,4 +1,4 @@
-// /api/v1: targets, scrape pools, metadata, Alertmanagers.
+// /api/v1: targets, scrape pools and metadata.
 import type { TargetAddress } from '../../../../protocols/bus/control.ts'
 import type {
   ActiveTarget,
@@ -37,7 +37,7 @@ import { targetsOverview, type TargetSource } from './target-overview.ts'
 import { timeText } from './time-text.ts'
 
 export interface TargetsBackend extends TargetSource {
-  /** @param pool default and '': all pools. */
+  /** @param pool '' or undefined for all pools. */
   dropped(pool?: string): Promise<readonly DroppedTarget[]>
   /** The number of dropped targets by scrape pool, including those that are not kept for display. */
   droppedCounts(): Promise<Readonly<Record<string, number>>>
@@ -49,9 +49,9 @@ export interface TargetsBackend extends TargetSource {
   relabelSteps(pool: string, labels: Labels): Promise<readonly RelabelStep[]>
   /** The metadata of each target, sorted by target. `metric` is '' for all metrics. */
   metadata(metric: string): Promise<readonly TargetMetadata[]>
-  /** The same without most repetitions: of the labels of a target, only `job` is sure to be there. */
+  /** Like `metadata`, but with most duplicates within a job removed. `target` may have only the label `job`. */
   jobMetadata(metric: string): Promise<readonly TargetMetadata[]>
-  /** The metadata from remote write and OTLP. The labels of each target are those of the scope that has written it. */
+  /** The metadata from remote write and OTLP. `target` has the labels of the scope, such as a tenant, that wrote it. */
   writtenMetadata(metric: string): Promise<readonly TargetMetadata[]>
   alertmanagers(): Promise<AlertmanagerUrls>
   /** Scrapes targets now, on the nodes that are responsible for them, and returns the results. */
@@ -314,6 +314,7 @@ export function targetData(target: ActiveTarget, options: Edge['options']): Targ
   }
 }
 
+/** A required parameter. Throws BAD_REQUEST if it is missing or empty. */
 export function demanded(form: Form, name: string): string {
   const value = form.first(name)
   if (value === '') throw badRequest(`no ${name} parameter provided`)

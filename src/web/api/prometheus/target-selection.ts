@@ -1,5 +1,5 @@
-// Reduces a list of targets to what a request needs. In a hive, each node does this with its own targets, so the node
-// that answers the request does not get those of the whole hive.
+// Reduces a list of targets to what a request needs. In a hive, each node does this with its own targets, so that the
+// node that serves the request does not receive all targets of the hive.
 import type {
   ActiveTarget,
   TargetCount,
@@ -12,7 +12,7 @@ import { hashBytes } from '../../../core/model/label-bytes.ts'
 import { labelsKey, onlyLabels, type Labels } from '../../../core/model/labels.ts'
 import { Scope } from '../../../core/model/scope.ts'
 
-/** Equal on all nodes that scrape the target. */
+/** Identifies a target. The key is the same on all nodes that scrape it. */
 export function targetKey({ scrapePool, scrapeUrl, labels }: ActiveTarget): string {
   return `${scrapePool}\xff${scrapeUrl}\xff${labelsKey(labels)}`
 }
@@ -34,7 +34,10 @@ export function selectTargets(
   })
 }
 
-/** Targets that are moving between nodes are not added up, because another node may count them too. */
+/**
+ * Counts targets by pool, health and reason. A target that is moving between nodes gets an entry of its own with its
+ * key, because another node may count it too.
+ */
 export function countTargets(
   targets: readonly ActiveTarget[],
   { movingHashes = [], ...filter }: TargetCounting,
@@ -54,9 +57,9 @@ export function countTargets(
 }
 
 /**
- * Counts each target of a hive once. Only one of the two nodes that scrape a target may know that it is moving, such as
- * the stand-in for a node that is merely slow. So if any target is moving, a second request names the targets that no
- * node may add up.
+ * Counts each target of a hive once. Of two nodes that scrape a target, only one may know that it is moving, for
+ * example when a stand-in takes over from a node that is merely slow. So if any target is moving, a second request
+ * tells all nodes which targets to list separately.
  */
 export async function countTargetsOnce(
   request: (counting: TargetCounting) => Promise<readonly TargetCount[]>,
@@ -75,7 +78,7 @@ function shortHash(key: string): number {
   return hashBytes(bytes, 0, bytes.length) & 0xffff
 }
 
-/** Each entry once for each job, with only the label `job` as its target. */
+/** Removes duplicate metadata within each job. The targets of the result have only the label `job`. */
 export function metadataOfJobs(all: Iterable<TargetMetadata>): TargetMetadata[] {
   const seen = new Map<string, Map<string, TargetMetadata['entries'][number][]>>()
   const distinct: TargetMetadata[] = []
@@ -97,7 +100,7 @@ export function metadataOfJobs(all: Iterable<TargetMetadata>): TargetMetadata[] 
 
 const jobLabel: ReadonlySet<string> = new Set(['job'])
 
-/** Returns a test whether a text has all words of the search, in any case. The text is made only if there are words. */
+/** Returns a test for whether a text has all words of the search, ignoring case. `textOf` is only called if needed. */
 export function wordsTest(search: string): (textOf: () => string) => boolean {
   const words = search
     .toLowerCase()

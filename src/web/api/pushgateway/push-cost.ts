@@ -5,7 +5,7 @@ import { weights } from '../../../core/base/memory/text-cost.ts'
 
 const familyBytes = 600
 const seriesBytes = 400
-/** 6 bytes for each byte of the text, plus a series for each line, and a label for each `=`. */
+/** 6 bytes for each byte of the text, plus the cost of a series for each line, and of a label for each `=`. */
 const linesCost = weights(6, { '\n': seriesBytes, '=': 80 })
 const lineFeed = 0x0a
 const space = 0x20

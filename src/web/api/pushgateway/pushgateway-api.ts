@@ -44,8 +44,9 @@ export type PushgatewayOptions = Readonly<{
  */
 export interface PushgatewayBackend {
   /**
-   * Rejects with BAD_REQUEST if the path or the metrics are invalid, and TOO_LARGE if they do not fit. Null, also from
-   * `delete`, means that the path does not have the form of a group's, and gives status 404.
+   * Rejects with BAD_REQUEST if the path or the metrics are invalid, and with TOO_LARGE if they do not fit into memory.
+   * This method and `delete` resolve to null if the path does not have the form of a group's path; the status is then
+   * 404.
    * @param isReplacing replaces the whole group (PUT), instead of only the families with the same names (POST).
    */
   push(
@@ -131,7 +132,7 @@ export function pushgatewaySurface(
     const names = new Set(pushed.map(({ name }) => name))
     const shared = ownFamilies.filter(({ name }) => names.has(name))
     const others = ownFamilies.filter(({ name }) => !names.has(name))
-    // Writing the own metrics as text and parsing that converts them to the type of pushed ones
+    // The Pushgateway's own metrics are converted to `PushedFamily` by writing them as text and parsing that
     const merged = mergeFamilies([...pushed, ...readPushedText(writeFamilies(shared, 'text'))])
     const othersText = writeFamilies(others, 'text')
     if (kind === 'text') return { status: 200, contentType, body: [writePushedText(merged), othersText] }

@@ -326,7 +326,9 @@ export class ClassicFormat implements Format {
     this.#pushDown(all.slice(end), top + bottomOf(arranged.map(({ place }) => place)))
   }
 
-  /** Moves the top-level ones among these rows and panels down together, if the first begins above the line `top`. */
+  /**
+   * If the first of these rows and panels begins above the line `top`, moves all top-level ones down to begin there.
+   */
   #pushDown(following: readonly Json[], top: number): void {
     const topLevel = listOf(this.#root['panels'])
     const later = following.flatMap((one) =>
@@ -371,8 +373,8 @@ export class ClassicFormat implements Format {
   }
 
   /**
-   * The data source for new panels and variables: a variable for it, or that of another panel, or else Grafana's
-   * default.
+   * The data source for new panels and variables: the dashboard's data source variable, or else the source of another
+   * panel, or else undefined for Grafana's default.
    */
   #datasource(): unknown {
     const sourceOf = sourcesOf(this.#root)

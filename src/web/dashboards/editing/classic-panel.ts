@@ -39,7 +39,7 @@ export class ClassicPanel implements EditablePanel {
     else defaultsOf(this)['unit'] = unit || undefined
   }
 
-  /** Before Grafana 7, the text was beside the title. */
+  /** Sets the text of a text panel. Before Grafana 7, `content` was a key of the panel itself, and not of `options`. */
   setContent(content: string): void {
     const isOld = 'content' in this.json
     if (!isOld || 'content' in recordOf(this.json['options'])) this.options()['content'] = content
@@ -81,7 +81,7 @@ export class ClassicPanel implements EditablePanel {
     listAt(this.json, 'targets').splice(index, 1)
   }
 
-  /** The old options stay, and are ignored. */
+  /** Converts a panel of an obsolete type, such as `graph`, to its successor. The old options stay, and are ignored. */
   #convertKind(): void {
     const { json } = this
     const migrated = migratedPanel(json)

@@ -62,7 +62,9 @@ export function edited(request: DraftRequest): Readonly<{ text: string; panel: E
   }
 }
 
-/** `root` is the dashboard itself. `metadata` is that of a resource around it, which then has the uid. */
+/**
+ * `root` is the dashboard itself. `metadata` belongs to the resource that wraps it, and has the uid; null without one.
+ */
 type File = Readonly<{ root: Mutable; format: Format; metadata: Mutable | null }>
 
 /**

@@ -10,8 +10,8 @@ import { numberOf, recordOf, type Json } from '../json.ts'
 export type Mutable = Record<string, unknown>
 
 /**
- * Methods that take a path throw BAD_REQUEST if there is no such panel. Those that return a path give that of the new
- * or moved panel.
+ * Methods that take a path throw BAD_REQUEST if there is no such panel. Methods that return a string return the path of
+ * the new or moved panel.
  */
 export interface Format {
   setUid(uid: string): void
@@ -31,7 +31,7 @@ export interface Format {
   /** Methods that take a row throw BAD_REQUEST if there is no such row, or if it has no title. */
   renameRow(row: number, title: string): void
   collapseRow(row: number, isCollapsed: boolean): void
-  /** @param variable '' for a single row. */
+  /** @param variable the row is repeated for each of its values; '' for no repetition. */
   repeatRow(row: number, variable: string): void
   moveRow(row: number, to: number): void
   removeRow(row: number, keepsPanels: boolean): void
@@ -69,7 +69,7 @@ export const cannotEdit = (why: string): PromhiveError =>
 export const noRow = (row: number): PromhiveError => cannotEdit(`it has no row ${row}`)
 export const noPanel = (path: string): PromhiveError => cannotEdit(`it has no panel at ${JSON.stringify(path)}`)
 
-/** The value itself if it is an object; otherwise an empty object that belongs to nothing. */
+/** The value itself if it is an object; otherwise a new empty object, which is not part of the JSON. */
 export const mutable = (value: unknown): Mutable => recordOf(value) as Mutable
 
 /** The object below these keys, which is created if it is missing. */

@@ -25,7 +25,7 @@ export function patched(text: string, value: unknown): string {
   return text.slice(0, start + root.offset) + rewritten(source, root, JSON.parse(json), value) + json.slice(endOf(root))
 }
 
-/** Must precede all recursive functions. @throws PromhiveError TOO_LARGE. */
+/** Checks the nesting depth. Must be called before any recursive function. @throws PromhiveError TOO_LARGE. */
 export function checkDepth(json: string): void {
   const scanner = createScanner(json, true)
   for (let depth = 0; scanner.getPosition() < json.length;) {
@@ -52,6 +52,7 @@ function isEqual(a: unknown, b: unknown): boolean {
   return keys.length === keysOf(b).length && keys.every((key) => has(b, key) && isEqual(a[key], b[key]))
 }
 
+/** The text of `node`, changed from the value `before` to `after`. Unchanged parts keep their text. */
 function rewritten(source: Source, node: Node, before: unknown, after: unknown): string {
   if (isEqual(before, after)) return source.text.slice(node.offset, endOf(node))
   let children: readonly Child[] = []
@@ -66,8 +67,8 @@ const idOf = (item: unknown): number | undefined =>
   isObject(item) && typeof item['id'] === 'number' ? item['id'] : undefined
 
 /**
- * Items that are equal at the beginning and at the end are matched with each other, and those between them by `id` or
- * by position.
+ * Rewrites the items of a list. Each new item is paired with an old one: by `id` if that is unique, and otherwise by
+ * position, where an unchanged tail of the list is counted from the end.
  */
 function itemsOf(
   source: Source,
@@ -95,7 +96,7 @@ function itemsOf(
 function membersOf(source: Source, nodes: readonly Node[], before: Json, after: Json): readonly Child[] {
   const { text } = source
   const members = nodes.map(({ children }) => ({ key: children![0]!, value: children![1]! }))
-  // Of equal keys, the last one counts
+  // If a key occurs several times, its last value counts
   const last = new Map(members.map(({ key }, i) => [key.value as string, i]))
   const kept = members.flatMap(({ key, value }, was): Child[] => {
     const name = key.value as string
@@ -114,7 +115,7 @@ function membersOf(source: Source, nodes: readonly Node[], before: Json, after: 
   ]
 }
 
-/** Puts the node's brackets, commas and whitespace around other children. */
+/** Joins the new children with the node's original brackets, commas and whitespace. */
 function joined({ text, indent }: Source, node: Node, children: readonly Child[]): string {
   const nodes = node.children!
   const opening = text.slice(node.offset, nodes[0]!.offset)

@@ -12,7 +12,7 @@ type Stored = Readonly<{ mapping: MappingData; entry: Json; result: Json }>
 const keyOf = ({ kind, match, from, to, text, color }: MappingData): string =>
   JSON.stringify([kind, match, from, to, text, color])
 
-/** The entries for the wanted mappings. They keep what they can of the present entries. */
+/** Builds the file's entries for the wanted mappings, and preserves as much of the existing entries as possible. */
 export function withMappings(entries: readonly Json[], wanted: readonly MappingData[]): readonly Json[] {
   const stored = entries.flatMap((entry) =>
     mappingsOf(entry).map((mapping): Stored => {
@@ -22,7 +22,7 @@ export function withMappings(entries: readonly Json[], wanted: readonly MappingD
   )
   const unused = Map.groupBy(stored, ({ mapping }) => keyOf(mapping))
   const equal = wanted.map((mapping) => unused.get(keyOf(mapping))?.shift())
-  // The remaining mappings were changed, in the order of the file, or are new
+  // Wanted mappings without an equal stored one are paired with the remaining stored ones in order, or else are new
   const taken = new Set(equal)
   const changed = stored.filter((one) => !taken.has(one))
   let nextIndex = stored.reduce(
@@ -30,6 +30,7 @@ export function withMappings(entries: readonly Json[], wanted: readonly MappingD
     stored.length,
   )
   const written: Json[] = []
+  // The entry of the type `value` that is being filled. Consecutive value mappings share one entry
   let values: Readonly<{ options: Mutable; origin: Json | undefined }> | null = null
   for (const [i, mapping] of wanted.entries()) {
     const before = equal[i] ?? changed.shift()

@@ -1,4 +1,4 @@
-// Edits the settings of a panel's single series, queries and table columns. Grafana stores most of them as overrides:
+// Edits the settings of a panel's individual series, queries and columns. Grafana stores most of them as overrides:
 // `{ matcher: { id, options }, properties: [{ id, value }] }`, where the matcher selects a series by its name or query.
 // Columns are hidden and renamed by the transformation `organize`.
 import { listOf, recordOf, textOf } from '../json.ts'
@@ -11,7 +11,7 @@ function overridesFor(panel: EditablePanel, name: string, matcherId = 'byName'):
     .filter(({ matcher }) => isMeant(mutable(matcher)))
 }
 
-/** Also removes an override that has no other property. */
+/** Removes a property from the matching overrides, and an override itself if that was its only property. */
 function removeProperty(panel: EditablePanel, name: string, id: string, matcherId = 'byName'): void {
   for (const override of overridesFor(panel, name, matcherId)) {
     const properties = listAt(override, 'properties')

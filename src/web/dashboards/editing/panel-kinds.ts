@@ -8,7 +8,10 @@ export const queryFormats: ReadonlyMap<string, Json> = new Map([
   ['heatmap', { format: 'heatmap', instant: undefined, range: undefined }],
 ])
 
-/** Green would call every value good. `text` is Grafana's name for the colour of ordinary text. */
+/**
+ * Thresholds with one neutral colour: green would suggest that every value is good. `text` is Grafana's name for the
+ * colour of ordinary text.
+ */
 const neutral = (color: 'text' | 'blue'): Json => ({ mode: 'absolute', steps: [{ color, value: null }] })
 const redBelowOne = {
   mode: 'absolute',
@@ -18,8 +21,8 @@ const redBelowOne = {
   ],
 }
 /**
- * For the kinds that are coloured by value. Without thresholds, values from 80 on would be red, and the states 0 and 1
- * both green.
+ * Thresholds for the kinds of panels that are coloured by value. With Grafana's default, values from 80 on would be
+ * red, and the states 0 and 1 would both be green.
  */
 const defaultThresholds: ReadonlyMap<string, Json> = new Map<string, Json>([
   ['stat', neutral('text')],
@@ -34,8 +37,8 @@ export function changeType(panel: EditablePanel, type: string): void {
   const wanted =
     queryFormats.get(type) ?? (needsSeries ? { format: undefined, instant: undefined, range: undefined } : {})
   for (const { spec } of panel.queries) Object.assign(spec, wanted)
-  // Set before the type: a heat map without options is one of Grafana 8, which takes the counts of buckets for
-  // observations
+  // Must be set before the type. A heat map without options is read as one of Grafana 8, which would treat the counts
+  // of buckets as observations
   if (type === 'heatmap') panel.options()['calculate'] = false
   panel.type = type
   if (type === 'heatmap') inferBucketUnit(panel)
@@ -48,7 +51,7 @@ function changeColors(panel: EditablePanel, previous: string): void {
   const thresholds = defaultThresholds.get(panel.type)
   const isUnchanged = JSON.stringify(defaults['thresholds']) === JSON.stringify(defaultThresholds.get(previous))
   if (defaults['thresholds'] === undefined || isUnchanged) defaults['thresholds'] = structuredClone(thresholds)
-  // With the other mode, a number would ignore its thresholds, and all lines or slices would have one colour
+  // Switch the colour mode too. Otherwise a number would ignore its thresholds, or all lines would have one colour
   const color = mutable(defaults['color'])
   if (thresholds !== undefined && color['mode'] === 'palette-classic') color['mode'] = 'thresholds'
   if (['timeseries', 'piechart'].includes(panel.type) && color['mode'] === 'thresholds')
@@ -66,7 +69,9 @@ function inferBucketUnit(panel: EditablePanel): void {
   if (unit !== '' && textOf(recordOf(panel.options()['yAxis'])['unit']) === '') setUnit(panel, unit)
 }
 
-/** The kind of a new panel may be chosen before its expression is typed. */
+/**
+ * Sets a query's expression. A heat map may be chosen before its expression is typed, so its unit is inferred here too.
+ */
 export function setExpression(panel: EditablePanel, query: Mutable, expr: string): void {
   const unitBefore = bucketUnitOf(panel)
   query['expr'] = expr

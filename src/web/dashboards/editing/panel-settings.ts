@@ -60,12 +60,12 @@ function changeLegend(panel: EditablePanel, { legendMode, legendPlacement, legen
   if ((legendMode ?? legendPlacement ?? legendReducers) === undefined) return
   const legend = objectAt(panel.options(), 'legend')
   if (panel.type === 'heatmap') return void (legend['show'] = legendMode !== 'hidden')
-  // Grafana's schema requires all four
+  // Grafana's schema requires all four keys
   legend['calcs'] = legendReducers ?? legend['calcs'] ?? []
   legend['displayMode'] = (legendMode === 'hidden' ? undefined : legendMode) ?? legend['displayMode'] ?? 'list'
   legend['placement'] = legendPlacement ?? legend['placement'] ?? 'bottom'
   legend['showLegend'] = legendMode === undefined ? (legend['showLegend'] ?? true) : legendMode !== 'hidden'
-  // A heat map may have left its own switch
+  // `show` is the key that heat maps use, and may remain from when the panel was one
   delete legend['show']
 }
 

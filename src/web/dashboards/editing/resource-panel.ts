@@ -31,7 +31,7 @@ export class ResourcePanel implements EditablePanel {
     return textOf(group ?? kind)
   }
 
-  /** The first versions of the format have the type in `kind`. */
+  /** The first versions of the format have the type in `kind`, and later ones in `group`. */
   set type(type: string) {
     const config = objectAt(this.json, 'spec', 'vizConfig')
     config['group' in config ? 'group' : 'kind'] = type

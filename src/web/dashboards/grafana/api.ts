@@ -8,7 +8,7 @@ import { limits } from '../../../core/base/limits.ts'
 import type { HttpClient } from '../../../core/ports/http.ts'
 import { jsonOrNull, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 
-/** The JSON has its folder and its library panels, so that it needs no other file. */
+/** `json` includes the dashboard's folder and library panels, so that it needs no other file. */
 export type FetchedDashboard = Readonly<{ uid: string; title: string; json: Json }>
 
 const pageSize = 1_000
@@ -18,12 +18,12 @@ const folderDepthMax = 8
 const resourcePath = /\/apis\/dashboard\.grafana\.app\/\w+\/namespaces\/[\w-]+\/dashboards\//
 
 export class GrafanaApi {
-  /** What could not be read. */
+  /** The dashboards that could not be read, with the reasons. */
   readonly problems: Remark[] = []
   readonly #url: string
   readonly #client: HttpClient
   readonly #sleep: (ms: number) => Promise<void>
-  /** By uid; null for one that Grafana does not have. */
+  /** By uid; null for a library panel that Grafana does not have. */
   readonly #libraryPanels = new Map<string, Json | null>()
 
   constructor(url: string, client: HttpClient, sleep: (ms: number) => Promise<void>) {
@@ -66,7 +66,10 @@ export class GrafanaApi {
     }
   }
 
-  /** The rules that Grafana evaluates itself. Unlike the provisioning API, this path is open to viewers. */
+  /**
+   * The names of the alert rules that Grafana evaluates itself. Unlike the provisioning API, this path is open to
+   * viewers.
+   */
   async alertRules(): Promise<string[]> {
     const names: string[] = []
     // Each page adds the token of the next one. The loop ends at a token that is empty or was seen before.

@@ -22,7 +22,7 @@ type Panel = Readonly<{
   colors?: Readonly<Record<string, string>>
   min?: number
   max?: number
-  /** The values from which the panel turns orange and red. */
+  /** The values at which the panel turns orange and red. */
   worse?: readonly [number, number]
   /** In place of `worse`: colours, and the values from which they apply. The first has the value null. */
   steps?: readonly Readonly<{ color: string; value: number | null }>[]
@@ -57,7 +57,10 @@ export const stack = (title: string, unit: string, queries: Queries): Panel => (
   ...graph(title, unit, queries),
   isStacked: true,
 })
-/** Two directions, such as what is received and sent. @param negative pattern for the legends of lines below zero */
+/**
+ * A graph of two directions, such as received and sent. @param negative a pattern for the legends of the lines that are
+ * drawn below zero.
+ */
 export const opposite = (title: string, unit: string, negative: string, queries: Queries): Panel => ({
   title,
   unit,
@@ -73,7 +76,7 @@ export const stat = (title: string, queries: Queries, more: PanelSettings = {}):
   queries,
   ...more,
 })
-/** The used share of something that can run out. */
+/** A gauge for the used share of a limited resource. @param worse the shares at which it turns orange and red. */
 export const gauge = (
   title: string,
   queries: Queries,
@@ -209,7 +212,8 @@ function panelOf(panel: Panel): Json {
     title,
     description,
     datasource: source,
-    // $__rate_interval grows with the time range divided by this number. Keeping it short shows the present rate.
+    // $__rate_interval grows with the time range divided by this number. A huge number keeps the interval short, so
+    // that the panel shows the current rate.
     ...(!isGraph && { maxDataPoints: 1_000_000 }),
     targets: Object.entries(queries).map(([legend, expr], i) => ({
       refId: 'ABCDEFGHIJ'[i],

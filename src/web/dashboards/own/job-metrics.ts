@@ -3,10 +3,10 @@ import type { Metric } from '../../../../protocols/http/metric-types.ts'
 
 /** A label with more values would give more lines than a small graph can show. */
 export const labelValuesMax = 10
-/** Labels that say how something went are worth more lines. */
+/** The higher limit for status labels, such as `code`, whose values are worth more lines. */
 export const statusValuesMax = 20
 
-/** By label, its values. Of a label with more than `statusValuesMax` values, some may be missing. */
+/** The values of each label. If a label has more than `statusValuesMax` values, some may be missing. */
 export type LabelValues = ReadonlyMap<string, readonly string[]>
 
 export type JobMetrics = Readonly<{
@@ -22,7 +22,7 @@ export type LabelledMetric = Metric & Readonly<{ labels: LabelValues }>
 export const isStatus = (label: string): boolean =>
   /(^|[_.])(code|status|state|result|outcome)$|^statusCode$/.test(label)
 
-/** `le` and `quantile` are no properties of what is measured, and the series `_count` has neither. */
+/** Adds a metric's labels. Histograms and summaries are looked up by `_count`, which lacks `le` and `quantile`. */
 export const withLabels = async (metric: Metric, { labelsOf }: JobMetrics): Promise<LabelledMetric> => ({
   ...metric,
   labels: await labelsOf(metric.hasBuckets || metric.type === 'summary' ? `${metric.name}_count` : metric.name),

@@ -14,11 +14,11 @@ import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
 
 const errorSuffix = /[_.](requests?_)?(errors|failures|failed)_total$/
 
-/** Values by which a label shows that it is about success, even before the first failure. */
+/** Label values that reveal a label to be a request's status, even if no request has failed yet. */
 const knownStatus = /^([1-5](\d\d|xx)|OK)$/
 const knownWord = /^(ok|success(ful)?|succeeded)$|error|fail/i
 
-/** The palette would choose by position, and could draw failures in green. */
+/** Fixed colours for statuses. The palette assigns colours by position, and could draw failures in green. */
 const statusColors = {
   OK: 'green', '2xx': 'green', 200: 'green', 201: 'dark-green', 204: 'light-green',
   '3xx': 'blue', 301: 'dark-blue', 302: 'blue', 304: 'light-blue',
@@ -51,7 +51,7 @@ export async function requestsRow(job: string, metrics: readonly Metric[], sourc
       ...errorPanels(job, count, errors),
       ...durationPanels(job, own.find(isDuration)),
     ]
-    // A counter alone, such as node_nfs_requests_total, rarely is the main work of a job
+    // A counter without errors or durations, such as node_nfs_requests_total, is rarely the main work of a job
     if (panels.length > 1 || prefix.includes('http'))
       return { title: 'Requests', panels: panels.map((panel) => ({ ...panel, width: 24 / panels.length, height: 7 })) }
   }
@@ -88,7 +88,7 @@ function ratePanel(job: string, count: LabelledMetric): Row['panels'][number] {
 
 function errorPanels(job: string, count: LabelledMetric, errors: Metric | undefined): Row['panels'] {
   const panelOf = (failed: string, description: string): Row['panels'] => {
-    // The series of failures usually appear with the first one
+    // The series of failures usually do not exist before the first failure
     const share = `(sum(${failed}) or vector(0)) / sum(${countRate(job, count)})`
     return [
       {

@@ -1,5 +1,5 @@
 // Generates a dashboard for the metrics of any job: first its requests, then one graph for each metric, with a suitable
-// expression for its type and a line for each value of its small labels.
+// expression for its type. Labels with few values get a line for each value.
 import { mayBeTimestamp, metricsOf, type Metric } from '../../../../protocols/http/metric-types.ts'
 import type { Json } from '../json.ts'
 import { dashboard, type Row } from './build.ts'
@@ -33,8 +33,8 @@ const readings: Readonly<Record<Metric['type'], string>> = {
 }
 
 /**
- * The most combinations of label values that get their own lines. Gauges have no limit, because a mean of them hides
- * the most.
+ * The maximum number of combinations of label values that get their own lines. Gauges have no limit, because averaging
+ * their series would hide too much.
  */
 const combinationsMax: Readonly<Record<Metric['type'], number>> = {
   counter: 30,
@@ -81,19 +81,19 @@ export async function jobDashboard(job: string, source: JobMetrics): Promise<Jso
   })
 }
 
-/** Such as the number of a CPU or a shard. */
+/** Whether a label's values are numbers, such as those of CPUs or shards. */
 const isIndex = (label: string, values: readonly string[]): boolean =>
   !isStatus(label) && values.every((value) => !Number.isNaN(Number(value)))
 const rankOf = (label: string, values: readonly string[]): number =>
   isStatus(label) ? 0 : isIndex(label, values) ? 2 : 1
 
 /**
- * The labels whose values get their own lines: first those of a status, then those with the fewest values, and numbers
- * last.
+ * Chooses the labels whose values get their own lines. Status labels are preferred, then those with the fewest values.
+ * Labels with numeric values come last.
  */
 function splitLabels({ type, labels }: LabelledMetric): string[] {
   const small = [...labels]
-    // A status with one value gets a second one with the first failure
+    // A status label counts even with one value, because the first failure adds a second one
     .filter(([name, { length }]) =>
       isStatus(name) ? length <= statusValuesMax : length > 1 && length <= labelValuesMax,
     )
@@ -138,7 +138,7 @@ function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]
     }
   const mean = aggregated('avg', by, selectorOf(job, name))
   if (!mayBeTimestamp(name)) return { [legend]: mean }
-  // No duration has a billion seconds
+  // A value of a billion seconds or more cannot be a duration, so it is shown as a timestamp
   return {
     [legend]: `${mean} < 1e9`,
     [`time since then, ${legend}`]: `time() - (${mean} >= 1e9) >= 0`,

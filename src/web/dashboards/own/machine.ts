@@ -9,8 +9,8 @@ const networks = `${of}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
 const available = `node_filesystem_avail_bytes{${systems}}`
 const used = diskFullness(`{${systems}}`)
 const idle = `node_cpu_seconds_total{${of}, mode="idle"}`
-// `rate` would count the time without samples as busy. Without `and`, a machine that is down would keep its value for
-// the whole range
+// With `rate`, time without samples would count as busy. Without `and`, a machine that is down would keep showing its
+// last value for the whole rate interval
 const busy = `1 - avg(irate(${idle}[$__rate_interval]) and ${idle})`
 const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal_bytes{${of}}`
 

@@ -3,7 +3,7 @@ import { dashboard, graph, stack, stat } from './build.ts'
 
 const of = '{instance=~"$instance"}'
 const success = `(probe_success${of} and probe_http_status_code${of})`
-/** A failed probe reports no certificate, although its expiry may be the cause. */
+/** Uses the last day's value, because a failed probe reports no certificate, although its expiry may be the cause. */
 const secondsLeft = `last_over_time(probe_ssl_earliest_cert_expiry${of}[1d]) - time() and probe_success${of}`
 const quarter = { width: 6 }
 const bySite = (expr: string) => ({ '{{instance}}': expr })

@@ -5,8 +5,8 @@ import { isDateFormat } from '../../../../protocols/http/dashboards/syntax.ts'
 import { recordOf, textOf } from '../json.ts'
 
 /**
- * A test for a value, or rules for the members of an object, where `*` stands for all others. It applies to each item
- * of a list.
+ * Describes the supported values of an option: either a test, or rules for the members of an object, where `*` stands
+ * for all other members. If the value is a list, the rule applies to each item.
  */
 export type Rule = ((value: unknown) => boolean) | Rules
 export type Rules = { readonly [key: string]: Rule }
@@ -20,7 +20,7 @@ export const oneOf =
     values.includes(value)
 export const reducer: Rule = (value) => reducerNamed(textOf(value)) !== null
 export const dateFormat: Rule = (value) => isDateFormat(textOf(value))
-/** Options whose values are all supported. */
+/** Rules for options of which every value is supported. */
 export const any = (...names: readonly string[]): Rules => Object.fromEntries(names.map((name) => [name, anything]))
 
 /**

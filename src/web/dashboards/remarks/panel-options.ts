@@ -80,7 +80,7 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
     ),
     footer: { ...applied('show', 'fields', 'countRows'), ...cosmetic('enablePagination'), reducer },
   },
-  // Without `combine`, the panel itself says so if it has counted several series together
+  // If `combine` is off and several series are counted together anyway, the panel shows its own note about that
   histogram: { ...ofCharts, ...applied('combine'), bucketSize: oneOf(0), bucketCount: off, bucketOffset: oneOf(0) },
   timeline: {
     ...ofTimeAxes,
@@ -139,7 +139,7 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
   },
 }
 
-/** Files keep the options of a panel's previous kind, and of older versions. Grafana ignores these too. */
+/** Options that are ignored, as in Grafana: files keep those of a panel's previous kind, and of older versions. */
 export const leftOverOptions: Rules = {
   ...Object.fromEntries(
     Object.values(panelOptions).flatMap((rules) => Object.keys(rules).map((name) => [name, anything])),

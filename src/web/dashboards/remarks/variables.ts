@@ -5,7 +5,7 @@ import { recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import type { SourceOf } from '../sources.ts'
 import { keepsSavedValues, variableOf } from '../variables.ts'
 
-/** These describe the installation of Grafana and its user. */
+/** Built-in variables that describe the Grafana installation and its user, and so have no values here. */
 const ofGrafana = ['__user', '__org', '__namespace', '__theme', '__url', '__timezone']
 
 export type VariableRemarks = (text: string) => readonly string[]

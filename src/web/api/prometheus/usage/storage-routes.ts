@@ -13,10 +13,10 @@ import type { Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 import type { Scoped } from '../query-routes.ts'
 
-/** `series` is the most that were stored for one time. `bytes` is an estimate, and includes the head. */
+/** `series` is the highest number of series stored at one time. `bytes` is an estimate, and includes the head. */
 export type StoredMetric = Readonly<{ series: number; headSeries: number; bytes: number; oldestMs: number }>
 
-/** A file of retention rules. Its name is only for problems and warnings. */
+/** A file of retention rules to preview. Its name is only used in problems and warnings. */
 export type TriedFile = Readonly<{ name: string; text: string }>
 
 export interface StorageBackend {

@@ -1,5 +1,5 @@
-// Shows in the web application whose samples are refused as too old or out of order. Senders drop such samples, and
-// only log it themselves.
+// Lists, in a notice of the web application, the senders whose samples are refused as too old or out of order. Senders
+// drop such samples, and report that only in their own logs.
 import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
 import type { ApiRequest, EdgeClock } from '../../edge/routes.ts'
 import { notices, type Notifications } from '../notifications.ts'
@@ -12,7 +12,7 @@ const expireEveryMs = 60_000
 export class LateSenders {
   readonly #notifications: Notifications
   readonly #clock: EdgeClock
-  /** By line of the notice: when that sender was last refused. */
+  /** For each line of the notice, which names a sender: the time of that sender's last refusal. */
   readonly #refusedMs = new Map<string, number>()
 
   constructor(notifications: Notifications, clock: EdgeClock) {
