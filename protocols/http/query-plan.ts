@@ -30,8 +30,10 @@ export type StepReuse = Readonly<{
   steps: number
   /** The steps that are kept, and whose samples have not changed. */
   reusableSteps: number
-  /** Why the query does not reuse steps. */
+  /** Why the query does not reuse steps. Present whenever `reusableSteps` is 0. */
   reason?: string
+  /** True if a later refresh may no longer have that reason, as when no result is kept yet. */
+  isTemporary?: boolean
 }>
 
 export type QueryPlan = Readonly<{

@@ -86,7 +86,11 @@ it.each(variants(seeds, 2))('a refreshed dashboard equals a fresh one, seed %i',
       chunkRangeMs: 12 * minute,
       blocks: { ...smallWorld.blocks, maxBlockMs: 36 * minute, retentionMs: rng.chance(0.5) ? 15 * minute : 0 },
     },
-    service: { samplesMax: rng.chance(0.3) ? 1_500 : 1e6 },
+    service: {
+      samplesMax: rng.chance(0.3) ? 1_500 : 1e6,
+      // Some queries exceed this limit, and many come close to it
+      costLimits: () => (seed % 4 === 3 ? { seriesMax: 8 + (seed % 7), samplesReadMax: 0, durationMaxMs: 0 } : null),
+    },
   })
   const { world, storage } = client
   if (seed % 2 === 0) await resize(world, storage, 3)

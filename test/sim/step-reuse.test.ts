@@ -134,6 +134,73 @@ describe.each([1, 3])('with %i workers', (workers) => {
     await client.close()
   })
 
+  const withSeriesMax = (seriesMax: number) => ({
+    service: { costLimits: () => ({ seriesMax, samplesReadMax: 0, durationMaxMs: 0 }) },
+  })
+
+  it.each([
+    ['sum(load)', 3],
+    ['sum(load)', 7],
+    ['sum(load) / count(load) + sum(load offset 1m)', 9],
+  ])('every refresh of %s reuses steps under a limit of %i series', async (query, seriesMax) => {
+    const client = await open(workers, withSeriesMax(seriesMax))
+    await show(client, range(query, 34))
+    for (let to = 35; to <= 40; to++) expect(await refresh(client, range(query, to))).toBe(26)
+    await client.close()
+  })
+
+  it.each([
+    ['sum(load)', 5],
+    ['sum(load) / count(load)', 10],
+  ])('%s reaches a limit of %i series that neither its kept nor its new steps reach', async (query, seriesMax) => {
+    const client = await open(workers, { ...withSeriesMax(seriesMax), world: { chunkRangeMs: 10 * minute } })
+    const { world, storage } = client
+    const replaced = (job: string, minutes: number[]) => client.write(minutes.map((one) => sample('pod', job, one)))
+    const input = (to: number) => range(query.replaceAll('load', 'pod'), to, { startMs: at(30) })
+    for (const job of ['a', 'b', 'c']) await replaced(job, during(41, 44))
+    await client.write(during(41, 90).flatMap(scrape))
+    await world.clock.advance(50 * minute)
+    await world.run(storage.maintain())
+    await world.clock.advance(minute)
+    await show(client, input(90))
+
+    for (const job of ['d', 'e']) await replaced(job, [91])
+    expect(await refresh(client, input(91))).toBeGreaterThan(0)
+    await replaced('f', [92])
+    const { response, fresh } = await client.refresh(input(92))
+    expect(response).toEqual(fresh)
+    expect(response!.error).toMatch(/too many series/)
+    await client.close()
+  })
+
+  it('the explanation has the reason whenever the next refresh reuses nothing', async () => {
+    const client = await open(workers)
+    const expectReason = async (input: RangeInput, reason: string, { isTemporary = true } = {}): Promise<void> => {
+      const explained = (await client.explain(input))!
+      expect(explained).toMatchObject({ reusableSteps: 0, reason: expect.stringContaining(reason) })
+      expect(explained.isTemporary ?? false).toBe(isTemporary)
+      expect(await refresh(client, input)).toBe(0)
+    }
+    await expectReason(range('sum(load)', 40), 'no result is kept')
+    await expectReason(range('sum(load)', 40), 'no result is kept')
+    await expectReason(range('sum(load)', 39), 'covers too little')
+    await client.write([sample('load', 'late', 10)])
+    await expectReason(range('sum(load)', 39), 'have changed')
+    await expectReason(range('sum(load)', 39), 'arrived late')
+    expect(await refresh(client, range('sum(load)', 39))).toBeGreaterThan(0)
+
+    const short = range('sum(load)', 40, { startMs: at(38), stepMs: 1_000 })
+    await show(client, short)
+    await expectReason(short, 'last two minutes', { isTemporary: false })
+
+    await client.write(during(8, 12).map((minutes) => sample('old', 'x', minutes)))
+    const withOldInfo = range('rate(old[3m])', 40)
+    await show(client, withOldInfo)
+    await refresh(client, withOldInfo)
+    await expectReason(withOldInfo, 'other warnings or infos')
+    await client.close()
+  })
+
   it('a deletion, a retention rule, an expired block and an imported one are changes', async () => {
     const client = await open(workers, { world: { chunkRangeMs: 10 * minute } })
     const { world, storage } = client
@@ -240,6 +307,17 @@ it.each([
   const client = await open(1, { wrap })
   await show(client, range('sum(load)', 40))
   expect(await refresh(client, range('sum(load)', 40))).toBe(0)
+  await client.close()
+})
+
+it('both parts count for the limit on series if a node of 0.9 has read, and the explanation says so', async () => {
+  const client = await open(1, {
+    wrap: withStages(({ results }) => delete results[0][0].report?.series),
+    service: { costLimits: () => ({ seriesMax: 5, samplesReadMax: 0, durationMaxMs: 0 }) },
+  })
+  await show(client, range('sum(load)', 39))
+  expect(await refresh(client, range('sum(load)', 40))).toBe(0)
+  expect((await client.explain(range('sum(load)', 40)))!.reason).toContain('close to a limit')
   await client.close()
 })
 

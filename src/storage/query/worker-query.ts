@@ -79,6 +79,7 @@ import { planOf } from './query-plans.ts'
 import { plainResults } from '../shards/shared/query-protocol.ts'
 import type { ReadScope } from '../shards/worker/change-log.ts'
 import { QueryReuse } from './reuse/query-reuse.ts'
+import { seriesCount } from './reuse/series-count.ts'
 import type { StepCache } from './reuse/step-cache.ts'
 import { labelTextBytes, limited, sampleCounts } from './result-sizes.ts'
 import { costOf } from './rule-vectors.ts'
@@ -176,7 +177,8 @@ function* stageSteps(
     // Small results travel as one buffer, which only the coordinator decodes. So this excludes results with `coverage`,
     // which is read on the way
     const messages: ReportedLeafResult[] = packed.map(({ message }) => message)
-    if (endRead !== undefined) messages[0] = { ...messages[0]!, report: endRead() }
+    if (endRead !== undefined)
+      messages[0] = { ...messages[0]!, report: { ...seriesCount(changes!, local, budget), ...endRead() } }
     if (
       mayEncode === true &&
       context.memory.usedBytes < encodedBytesMax &&
@@ -344,7 +346,8 @@ export function queryRequests(state: WorkerState, keptSteps: StepCache): Handler
         yield* leavesSteps(query.planned, query.evaluation, source, budget, query.narrowing)
       }
       throwIfSamplesLost()
-      if (endRead !== undefined) reuse!.noteRead(endRead())
+      if (endRead !== undefined)
+        reuse!.noteRead({ ...seriesCount(reuse!.changesRequest!, source, budget), ...endRead() })
       // All samples have been read, unless further queries of the batch or another attempt need the view
       if (request.batch === undefined && reuse?.isPartial !== true) view.close()
       result = yield* resultSteps(query)

@@ -15,14 +15,15 @@ import {
   type Vector,
 } from '../../../promql/vector.ts'
 import type { SourceVersion } from '../../shards/shared/reuse-protocol.ts'
+import type { Reason } from './reasons.ts'
 
 export type Matrix = Extract<QueryValue, { kind: 'matrix' }>
 
 /** What the limits of a query count. */
 export type Cost = Readonly<{ peakSamples: number; series: number; samplesRead: number }>
 
-/** How a result came about. */
-export type Provenance = Readonly<{
+/** What a result was read from, and what else its evaluation has shown. */
+export type ResultMetadata = Readonly<{
   /** The sources that were read, in the order in which their results were merged. */
   versions: readonly SourceVersion[]
   /** Steps from this time on may differ from those of `versions`. */
@@ -33,6 +34,8 @@ export type Provenance = Readonly<{
   annotations: string
   /** At least the cost of evaluating all the steps at once. */
   cost: Cost
+  /** Why the request discarded an attempt with its newest steps, and evaluated all; null if it did not. */
+  discardReason: Reason | null
 }>
 
 /** The rows of one series in the kept and in a new vector; null where it has none. */
@@ -43,13 +46,13 @@ const overheadBytes = 1_024
 
 export class KeptSteps {
   readonly grid: Grid
-  readonly provenance: Provenance
+  readonly metadata: ResultMetadata
   /** Sorted by labels. It has only floats. */
   readonly #vector: Vector
   /** The cache, and the running queries that use the steps. */
   #holders = 1
 
-  static sizeOf({ vector, grid }: Matrix, { annotations }: Provenance): number {
+  static sizeOf({ vector, grid }: Matrix, { annotations }: ResultMetadata): number {
     let bytes = overheadBytes + annotations.length + vector.length * grid.steps * cellBytes
     for (let row = 0; row < vector.length; row++) {
       const labels = vector.labels[row]!
@@ -59,9 +62,9 @@ export class KeptSteps {
   }
 
   /** Copies the result, whose own columns are freed when the response has been written. */
-  constructor({ vector, grid, order }: Matrix, provenance: Provenance) {
+  constructor({ vector, grid, order }: Matrix, metadata: ResultMetadata) {
     this.grid = grid
-    this.provenance = provenance
+    this.metadata = metadata
     const cells = order.length * grid.steps
     this.#vector = { ...emptyVector(grid.steps), values: new Float64Array(cells), presence: new Uint8Array(cells) }
     for (const row of order) {

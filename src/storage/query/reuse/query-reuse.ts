@@ -1,107 +1,95 @@
 // Lets one range query reuse the steps of its previous refresh. It runs in the query's coordinator.
 //
-//   kept        ├───────────────────────────┤
-//   requested        ├────────────────────────────┤
-//   changed                               ├───────┤
-//   evaluated                          ├──────────┤
-//
-// Only the sources know what has changed, and a further request to them would cost every refresh a round trip. So the
-// query guesses where the changes begin, evaluates the steps from there on, and gets the facts with their results. If
-// the guess was too late, or anything is in doubt, it starts again with more steps.
-//
-// The evaluated part begins with the last unchanged step. So it also covers the steps of a subquery that lie between
-// the windows of two steps, whose errors and warnings belong to the response.
+// decision.ts says how many steps to reuse. This class collects the facts for those decisions, joins the kept steps
+// with the new ones, and updates the cache. A query makes one attempt, or more if its guess proves wrong.
 import type { StepReuse } from '../../../../protocols/http/query-plan.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { printLabels } from '../../../core/model/labels.ts'
 import type { Budget, Evaluation, Plan, QueryResult } from '../../../promql/engine.ts'
-import type { Grid } from '../../../promql/leaf/leaf.ts'
 import { rangeDependenceOf } from '../../../promql/plan/range-dependence.ts'
-import { firstStepOf } from '../../../promql/plan/slicing.ts'
 import { freeVector } from '../../../promql/vector.ts'
 import type { QueryRequest, ReportedLeafResult } from '../../shards/shared/query-protocol.ts'
 import type { ChangesRequest, ReadReport, ReuseOutcome } from '../../shards/shared/reuse-protocol.ts'
-import type { Cost, KeptSteps, Matrix, Provenance } from './kept-steps.ts'
-import { obstacleTexts, type Obstacle } from './obstacles.ts'
+import { evaluateAll, forecast, guess, needsSeriesCount, review, unchangedSteps } from './decision.ts'
+import type { Decision, Refresh } from './decision.ts'
+import type { KeptSteps, Matrix, ResultMetadata } from './kept-steps.ts'
+import { explainReason, type Reason } from './reasons.ts'
+import { countedSelectors } from './series-count.ts'
 import { SourceReads } from './source-reads.ts'
 import type { StepCache } from './step-cache.ts'
 
 /** Fewer steps save less than planning the query twice costs. */
 const stepsMin = 8
-/** Scrapes and rules write their samples with the time at which they began, so the newest steps usually change. */
-const unsettledMs = 120_000
-/** A single step would be evaluated by the rules of an instant query. */
-const evaluatedStepsMin = 2
-/** After this many attempts with a part of the steps, all are evaluated. */
-const partialAttemptsMax = 2
-/** The peak of samples also depends on which operations are pushed down, so it must stay this far below its limit. */
-const peakMargin = 2
 /** A response shows only so many annotations of each level, and their order depends on the range. */
 const annotationsMax = 10
 
 export class QueryReuse {
   outcome: ReuseOutcome = { kind: 'evaluated' }
-  /** For an explanation; undefined until the query has its result. */
+  /** Only for the form `plan`, once the query has its result. */
   explanation: StepReuse | undefined
   readonly #cache: StepCache
   readonly #key: string
-  readonly #request: QueryRequest
-  readonly #grid: Grid
-  readonly #oldestSampleMs: number
-  /** Why the plan can never reuse steps; null if it can. */
-  readonly #obstacle: Obstacle | null
-  readonly #kept: KeptSteps | null
+  readonly #plan: Plan
+  /** An explanation evaluates all steps, and leaves the cache as it is. */
+  readonly #isExplanation: boolean
+  /** Why this request can never reuse steps; null if it can. */
+  readonly #requestReason: Reason | null
+  /** Null if no result is kept. */
+  readonly #refresh: (Refresh & Readonly<{ kept: KeptSteps }>) | null
+  /** Whether the query evaluates all steps in order to compare them with the kept ones. */
   readonly #isCheck: boolean
-  /** The steps that the current attempt does not evaluate. */
-  #reusedSteps: number
-  #attempts = 1
-  #reads = new SourceReads()
+  #attempt = { number: 1, reusedSteps: 0, reads: new SourceReads() }
+  #discardReason: ResultMetadata['discardReason'] = null
   #leafPeak = 0
 
-  /** @param plan that of the whole range. */
+  /** @param plan the plan of the whole range. */
   constructor(cache: StepCache, key: string, request: QueryRequest, plan: Plan) {
     this.#cache = cache
     this.#key = key
-    this.#request = request
-    this.#grid = plan.grid
-    this.#oldestSampleMs = smallest(plan.leaves.map(({ leaf }) => leaf.startMs))
-    this.#obstacle = this.#obstacleOf(plan)
-    this.#kept = this.#obstacle === null ? cache.hold(key) : null
+    this.#plan = plan
+    this.#isExplanation = request.form === 'plan'
+    this.#requestReason = reasonInRequest(request, plan)
 
-    // An explanation describes the evaluation of all steps
-    const expected = request.form === 'plan' ? 0 : this.#reusableSteps(this.#expectedChangeMs())
-    this.#isCheck = expected > 0 && cache.takeCheck()
-    this.#reusedSteps = this.#isCheck ? 0 : expected
+    const kept = this.#requestReason === null ? cache.hold(key) : null
+    this.#refresh = kept && { grid: plan.grid, limits: request, kept }
+
+    const decision = this.#refresh === null || this.#isExplanation ? null : guess(this.#refresh)
+    this.#isCheck = decision?.kind === 'reuse' && cache.takeCheck()
+    if (decision?.kind === 'reuse' && !this.#isCheck) this.#attempt.reusedSteps = decision.steps
   }
 
   /** Whether the current attempt evaluates only the newest steps. */
   get isPartial(): boolean {
-    return this.#reusedSteps > 0
+    return this.#attempt.reusedSteps > 0
   }
 
   /** The first step that the current attempt evaluates. */
   get startMs(): number {
-    return this.#grid.startMs + this.#reusedSteps * this.#grid.stepMs
+    const { startMs, stepMs } = this.#plan.grid
+    return startMs + this.#attempt.reusedSteps * stepMs
   }
 
-  /** What to ask of the sources with each read; undefined if their reports are of no use. */
+  /** What to ask of the sources with the next read; undefined if their reports are of no use. */
   get changesRequest(): ChangesRequest | undefined {
-    if (this.#obstacle !== null) return undefined
-    return { since: this.#kept?.provenance.versions ?? [], startMs: this.#oldestSampleMs }
+    if (this.#requestReason !== null) return undefined
+    const request = { since: this.#refresh?.kept.metadata.versions ?? [], startMs: oldestSampleMs(this.#plan) }
+    const countsSeries = this.isPartial && this.#attempt.reads.isEmpty && needsSeriesCount(this.#refresh!)
+    return countsSeries ? { ...request, counted: countedSelectors(this.#plan) } : request
   }
 
   /** For a query that has read its only source itself. */
   noteRead(report: ReadReport): void {
-    this.#reads.note([report])
+    this.#attempt.reads.note([report])
   }
 
   /** @param results by source, then by leaf. @param isPlain as in `ProvideRequest`. */
   noteStage(results: readonly (readonly ReportedLeafResult[])[], { isPlain }: Readonly<{ isPlain: boolean }>): void {
+    const { reads } = this.#attempt
     const reports = results.flatMap(([first]) => first?.report ?? [])
-    if (isPlain && reports.length === results.length) this.#reads.note(reports)
-    else this.#reads.areTracked = false
+    if (isPlain && reports.length === results.length) reads.note(reports)
+    else reads.areTracked = false
     // The coordinator's budget does not count the samples of a leaf that has run in a single source
     for (const { result } of results.flat()) this.#leafPeak = Math.max(this.#leafPeak, result.stats.peak)
   }
@@ -111,114 +99,108 @@ export class QueryReuse {
    * start again at `startMs`.
    */
   *resultSteps(evaluation: Evaluation, budget: Budget): Steps<QueryResult | null> {
-    try {
-      return this.#complete(yield* evaluation.resultSteps(), budget)
-    } catch (thrown) {
-      // The first error of the whole range may be another one
-      if (this.isPartial && thrown instanceof PromhiveError && thrown.code === 'PROMQL_EXECUTION')
-        return this.#startAgain(0)
-      throw thrown
+    if (!this.isPartial) {
+      const result = yield* evaluation.resultSteps()
+      if (this.#isExplanation) this.#explain(result)
+      else this.#keep(result, budget)
+      return result
     }
+
+    const newest = yield* resultOrNull(evaluation)
+    // A full evaluation may meet another error first, so only that may report one
+    const next = newest === null ? evaluateAll('failedSteps') : this.#joinWithKept(newest, budget)
+    if (next.kind === 'joined') return next.result
+
+    const reusedSteps = next.kind === 'reuse' ? next.steps : 0
+    this.#attempt = { number: this.#attempt.number + 1, reusedSteps, reads: new SourceReads() }
+    if (next.kind === 'evaluateAll') this.#discardReason = next.reason
+    return null
   }
 
   /** To be called once, when the query ends. */
   close(): void {
     // Otherwise a query whose newest steps exceed a limit would never be evaluated in full again
     if (this.isPartial && this.outcome.kind !== 'reused') this.#cache.drop(this.#key)
-    this.#kept?.release()
+    this.#refresh?.kept.release()
   }
 
-  #complete(result: QueryResult, budget: Budget): QueryResult | null {
-    const { value } = result
-    const obstacle = this.#obstacle ?? this.#obstacleIn(result)
-    if (obstacle !== null || value.kind !== 'matrix') return this.#withoutReuse(result, obstacle ?? 'sliced')
+  /** Returns the result of the whole range, or the decision for another attempt. */
+  #joinWithKept(newest: QueryResult, budget: Budget): Readonly<{ kind: 'joined'; result: QueryResult }> | Decision {
+    const { matrix, metadata, reason } = this.#inspect(newest)
+    if (reason !== null) return evaluateAll(reason)
 
-    const provenance = this.#provenanceOf(result)
-    const unchangedUntilMs = this.#unchangedUntilMs()
-    if (this.isPartial) return this.#withKeptSteps(result, value, provenance, unchangedUntilMs, budget)
+    const refresh = this.#refresh!
+    const { number, reusedSteps, reads } = this.#attempt
+    const { annotations, cost } = metadata
+    const verdict = review(refresh, { number, reusedSteps, report: reads, annotations, cost })
+    if (verdict.kind !== 'accept') return verdict
 
-    if (this.#request.form === 'plan') {
-      this.explanation = { steps: this.#grid.steps, reusableSteps: this.#reusableSteps(unchangedUntilMs) }
-      return result
-    }
-    if (this.#isCheck) this.#check(value, this.#unchangedSteps(unchangedUntilMs), budget)
-    this.#cache.keep(this.#key, value, provenance)
-    return result
+    const value = refresh.kept.followedBy(matrix, refresh.grid, budget)
+    freeVector(matrix.vector)
+    this.#cache.keep(this.#key, value, { ...metadata, cost: verdict.cost })
+    this.outcome = { kind: 'reused', steps: reusedSteps }
+    return { kind: 'joined', result: { ...newest, value } }
   }
 
-  #obstacleOf(plan: Plan): Obstacle | null {
-    const { pushdownFromMs = -Infinity, stats, estimate } = this.#request
-    if (plan.grid.steps < stepsMin || plan.leaves.length === 0) return 'small'
-    if (stats !== 'none' || estimate !== null) return 'statistics'
-    // From `pushdownFromMs` on, only the shards are read
-    if (this.#oldestSampleMs < pushdownFromMs) return 'otherSources'
-    return rangeDependenceOf(plan)
-  }
+  /** Keeps the result of a full evaluation for the next refresh. */
+  #keep(result: QueryResult, budget: Budget): void {
+    // A request with `stats`, for example, says nothing about the steps that other requests have kept
+    if (this.#requestReason !== null) return
 
-  #obstacleIn({ value, annotations }: QueryResult): Obstacle | null {
-    if (!this.#reads.areTracked) return 'untracked'
-    if (annotations.isDependentOnRange) return 'order'
-    // The details of an annotation count its occurrences at all steps
-    if (annotations.entries.length > annotationsMax || annotations.entries.some(({ detail }) => detail !== null))
-      return 'annotations'
-    return value.kind === 'matrix' && value.vector.histograms !== null ? 'histograms' : null
-  }
+    const { matrix, metadata, reason } = this.#inspect(result)
+    if (reason === 'sliced') return this.#cache.noteSliced(this.#key)
+    if (reason !== null) return this.#cache.drop(this.#key)
 
-  #withoutReuse(result: QueryResult, obstacle: Obstacle): QueryResult | null {
-    if (this.isPartial) return this.#startAgain(0)
-    this.explanation = { steps: this.#grid.steps, reusableSteps: 0, reason: obstacleTexts[obstacle] }
-    // An obstacle of the request, such as `stats`, says nothing about the kept steps
-    if (this.#obstacle === null && this.#request.form !== 'plan') this.#cache.drop(this.#key)
-    return result
-  }
-
-  #withKeptSteps(
-    result: QueryResult,
-    newest: Matrix,
-    provenance: Provenance,
-    unchangedUntilMs: number,
-    budget: Budget,
-  ): QueryResult | null {
-    const kept = this.#kept!
-    // Nobody knows which steps an annotation belongs to. But one that both parts have is also one of the whole range
-    if (provenance.annotations !== kept.provenance.annotations) return this.#startAgain(0)
-
-    // The whole range costs at most as much as its parts. If that could exceed a limit, the evaluation must decide
-    const cost = sumOf(kept.provenance.cost, provenance.cost)
-    if (!this.#allows(cost)) return this.#startAgain(0)
-
-    const reusable = this.#reusableSteps(unchangedUntilMs)
-    if (reusable < this.#reusedSteps) return this.#startAgain(this.#attempts < partialAttemptsMax ? reusable : 0)
-
-    const value = kept.followedBy(newest, this.#grid, budget)
-    freeVector(newest.vector)
-    this.#cache.keep(this.#key, value, { ...provenance, cost })
-    this.outcome = { kind: 'reused', steps: this.#reusedSteps }
-    return { ...result, value }
+    if (this.#isCheck) this.#check(matrix, budget)
+    this.#cache.keep(this.#key, matrix, metadata)
   }
 
   /** Compares only unchanged steps, so a write since the previous refresh, or during this one, is no difference. */
-  #check(fresh: Matrix, steps: number, budget: Budget): void {
+  #check(fresh: Matrix, budget: Budget): void {
+    const refresh = this.#refresh!
+    const steps = unchangedSteps(refresh, this.#attempt.reads)
     if (steps === 0) return
-    const difference = this.#kept!.differenceFrom(fresh, steps, budget)
+    const difference = refresh.kept.differenceFrom(fresh, steps, budget)
     this.outcome =
       difference === null
         ? { kind: 'confirmed' }
         : { kind: 'different', series: printLabels(difference.labels), timeMs: difference.timeMs }
   }
 
-  #startAgain(reusedSteps: number): null {
-    this.#reusedSteps = reusedSteps
-    this.#attempts++
-    this.#reads = new SourceReads()
-    return null
+  #explain(result: QueryResult): void {
+    const { steps } = this.#plan.grid
+    const decision = this.#nextDecision(result)
+    this.explanation =
+      decision.kind === 'reuse'
+        ? { steps, reusableSteps: decision.steps }
+        : { steps, reusableSteps: 0, ...explainReason(decision.reason) }
   }
 
-  #provenanceOf({ annotations, stats }: QueryResult): Provenance {
-    const { versions, untrackedFromMs, changedFromMs } = this.#reads
-    return {
+  /** What a refresh would do now, given the result of a full evaluation. */
+  #nextDecision(result: QueryResult): Decision {
+    if (this.#requestReason !== null) return evaluateAll(this.#requestReason)
+    const { matrix, metadata, reason } = this.#inspect(result)
+    if (reason !== null) return evaluateAll(reason)
+    if (this.#refresh === null) return evaluateAll(this.#cache.whyMissing(this.#key, matrix, metadata))
+    return forecast(this.#refresh, this.#attempt.reads)
+  }
+
+  /** The current attempt's result in the form in which it can be kept, or the reason why it cannot be. */
+  #inspect({ value, annotations, stats }: QueryResult): Inspection {
+    const { areTracked, versions, untrackedFromMs, changedFromMs } = this.#attempt.reads
+    if (!areTracked) return { reason: 'untracked' }
+    if (annotations.isDependentOnRange) return { reason: 'order' }
+    // The details of an annotation count its occurrences at all steps
+    if (annotations.entries.length > annotationsMax || annotations.entries.some(({ detail }) => detail !== null))
+      return { reason: 'annotations' }
+    // The result of a range query is a matrix unless it was evaluated in slices
+    if (value.kind !== 'matrix') return { reason: 'sliced' }
+    if (value.vector.histograms !== null) return { reason: 'histograms' }
+
+    const metadata = {
       versions,
       untrackedFromMs,
+      // A change for all times, such as a new block, says nothing about late writers
       changedFromMs: changedFromMs === -Infinity ? Infinity : changedFromMs,
       annotations: JSON.stringify(annotations.entries),
       cost: {
@@ -226,54 +208,33 @@ export class QueryReuse {
         series: stats.seriesTouched,
         samplesRead: stats.samplesRead,
       },
+      discardReason: this.#discardReason,
     }
-  }
-
-  #allows({ peakSamples, series, samplesRead }: Cost): boolean {
-    const { samplesMax, seriesMax, samplesReadMax } = this.#request
-    return (
-      peakSamples * peakMargin <= samplesMax &&
-      (seriesMax === 0 || series <= seriesMax) &&
-      (samplesReadMax === 0 || samplesRead <= samplesReadMax)
-    )
-  }
-
-  /** A guess. A writer that was behind at the previous refresh is probably still behind. */
-  #expectedChangeMs(): number {
-    if (this.#kept === null || !this.#allows(this.#kept.provenance.cost)) return -Infinity
-    const { grid, provenance } = this.#kept
-    const lastStepMs = grid.startMs + (grid.steps - 1) * grid.stepMs
-    return Math.min(lastStepMs - unsettledMs, provenance.changedFromMs, provenance.untrackedFromMs)
-  }
-
-  /** Kept steps before this time are what the current attempt would have evaluated. */
-  #unchangedUntilMs(): number {
-    const reads = this.#reads
-    if (this.#kept === null || !reads.haveSources(this.#kept.provenance.versions)) return -Infinity
-    return Math.min(reads.changedFromMs, reads.untrackedFromMs, this.#kept.provenance.untrackedFromMs)
-  }
-
-  /** How many of the first requested steps are kept, and are before `untilMs`. */
-  #unchangedSteps(untilMs: number): number {
-    if (this.#kept === null) return 0
-    const { startMs, stepMs, steps } = this.#grid
-    const first = firstStepOf(this.#grid, this.#kept.grid)
-    if (first < 0) return 0
-    return Math.max(0, Math.min(steps, this.#kept.grid.steps - first, Math.ceil((untilMs - startMs) / stepMs)))
-  }
-
-  /** How many steps need no evaluation; 0 if they are too few to be worth the risk of another attempt. */
-  #reusableSteps(untilMs: number): number {
-    const { steps } = this.#grid
-    const reusable = Math.min(this.#unchangedSteps(untilMs) - 1, steps - evaluatedStepsMin)
-    return reusable >= steps / 4 ? reusable : 0
+    return { matrix: value, metadata, reason: null }
   }
 }
 
-function sumOf(a: Cost, b: Cost): Cost {
-  return {
-    peakSamples: a.peakSamples + b.peakSamples,
-    series: a.series + b.series,
-    samplesRead: a.samplesRead + b.samplesRead,
+type Inspection =
+  | Readonly<{ matrix: Matrix; metadata: ResultMetadata; reason: null }>
+  | Readonly<{ matrix?: never; metadata?: never; reason: Reason }>
+
+/** Why a request can never reuse steps; null if it can. */
+function reasonInRequest({ pushdownFromMs = -Infinity, stats, estimate }: QueryRequest, plan: Plan): Reason | null {
+  if (plan.grid.steps < stepsMin || plan.leaves.length === 0) return 'small'
+  if (stats !== 'none' || estimate !== null) return 'statistics'
+  // From `pushdownFromMs` on, only the shards are read
+  if (oldestSampleMs(plan) < pushdownFromMs) return 'otherSources'
+  return rangeDependenceOf(plan)
+}
+
+const oldestSampleMs = ({ leaves }: Plan): number => smallest(leaves.map(({ leaf }) => leaf.startMs))
+
+/** Null if the query is invalid for its data, as with duplicate series in a join. Other errors are thrown. */
+function* resultOrNull(evaluation: Evaluation): Steps<QueryResult | null> {
+  try {
+    return yield* evaluation.resultSteps()
+  } catch (thrown) {
+    if (thrown instanceof PromhiveError && thrown.code === 'PROMQL_EXECUTION') return null
+    throw thrown
   }
 }

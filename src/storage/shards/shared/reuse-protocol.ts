@@ -1,4 +1,5 @@
 // The parts of a query's messages that let it reuse the steps of an earlier one (src/storage/query/reuse/).
+import type { Matcher } from '../../../core/model/matcher.ts'
 
 /** The state of one source of samples: a storage worker, together with the shards that were read from it. */
 export type SourceVersion = Readonly<{ source: string; version: number }>
@@ -9,7 +10,12 @@ export type ChangesRequest = Readonly<{
   since: readonly SourceVersion[]
   /** The time of the oldest sample that the response depends on, including its reused steps. */
   startMs: number
+  /** Asks for the number of series that these selectors find. Nodes of 0.9 ignore it. */
+  counted?: readonly CountedSelector[]
 }>
+
+/** A selector with the times of the whole range. Its series count once for each of its `uses` in the query. */
+export type CountedSelector = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; uses: number }>
 
 /** Describes one read of a source. `version` is that of its beginning. */
 export type ReadReport = SourceVersion &
@@ -18,6 +24,8 @@ export type ReadReport = SourceVersion &
     changedFromMs: number
     /** From this time on, the read may differ from `version`, for example because it has hidden an append. */
     untrackedFromMs: number
+    /** The answer to `ChangesRequest.counted`. */
+    series?: number
   }>
 
 /** What has become of a query that was allowed to reuse steps. */

@@ -62,20 +62,21 @@ const nodesOf = (node: PlanNode): PlanNode[] => [node, ...node.inputs.flatMap(no
 
 export type GraphRange = Pick<SampledRange, 'startMs' | 'endMs' | 'stepMs'>
 
-/** Shows nothing if the server does not reuse steps. */
+/** Says whether a refresh of this range would reuse steps, or why not. */
 export function StepReuse({ expr, range }: { expr: string; range: GraphRange }) {
   const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...timesOfQuery(range) })
-  const reuse = answer?.data.reuse
-  if (reuse === undefined) return null
-  const { steps, reusableSteps, reason } = reuse
-  return (
-    <p class="hint small">
-      {reason === undefined
-        ? 'On a dashboard, a refresh evaluates only the steps that are new or have changed.'
-        : `On a dashboard, each refresh evaluates all steps, because ${reason}.`}
-      {reusableSteps > 0 && ` Now ${countText(reusableSteps)} of ${countText(steps)} steps can be reused.`}
-    </p>
-  )
+  return answer ? <p class="hint small">{reuseText(answer.data.reuse)}</p> : null
+}
+
+function reuseText(reuse: QueryPlan['reuse']): string {
+  const never = 'On a dashboard, each refresh evaluates all steps'
+  const usually = 'On a dashboard, a refresh evaluates only the steps that are new or have changed.'
+  if (reuse === undefined) return `${never}, because their reuse is turned off on this server.`
+
+  const { steps, reusableSteps, reason, isTemporary = false } = reuse
+  if (reason === undefined)
+    return `${usually} Now ${countText(reusableSteps)} of ${countText(steps)} steps can be reused.`
+  return isTemporary ? `${usually} Now none can be reused, because ${reason}.` : `${never}, because ${reason}.`
 }
 
 function Operation({ node: { operation, runsOn, inputs, toShards, toCoordinator, reason } }: { node: PlanNode }) {
