@@ -109,6 +109,18 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
   return finish(table, given)
 }
 
+/**
+ * The first value of a flag that is not a boolean, given as `--name=value` or `--name value`. Unlike `parseFlags`, this
+ * ignores all other words. It is for the flags of another process, which may have been edited and be invalid.
+ */
+export function findFlagValue(argv: readonly string[], name: string): string | undefined {
+  for (const [i, word] of argv.entries()) {
+    if (word === `--${name}`) return argv[i + 1]
+    if (word.startsWith(`--${name}=`)) return word.slice(`--${name}=`.length)
+  }
+  return undefined
+}
+
 /** Converts the given texts to values, and fills in the defaults. */
 function finish<const T extends readonly FlagSpec[]>(
   table: T,

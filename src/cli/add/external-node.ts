@@ -3,23 +3,21 @@
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { findFlagValue } from '../../config/flag-parser.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
-import { splitWords } from '../init/local-service.ts'
+import { splitWords } from '../init/systemd-words.ts'
 import { serviceEnvironment } from '../init/service-environment.ts'
 import { serviceDirectory } from '../init/setup.ts'
-import { flagName, flagsIn, startFile } from '../init/start-file.ts'
-import { joinedWords } from '../join/service-flags.ts'
+import { flagsIn, startFile } from '../init/start-file.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 
 /** Null unless the flags have --cluster.nats. The default name lacks its port, which `__promhive_node__` may omit. */
 export function externalNodeName(directory: string, io: ToolIo): string | null {
   const words =
     directory === serviceDirectory
-      ? joinedWords(splitWords(serviceEnvironment(io).variables.get('ARGS') ?? ''))
+      ? splitWords(serviceEnvironment(io).variables.get('ARGS') ?? '')
       : flagsIn(unlessAbsent(() => readFileSync(join(directory, startFile), 'utf8')) ?? '')
-  const valueOf = (flag: string): string | undefined =>
-    words.findLast((word) => flagName(word) === flag)?.slice(`--${flag}=`.length)
 
-  if (!valueOf('cluster.nats')) return null
-  return valueOf('cluster.name') || hostname()
+  if (!findFlagValue(words, 'cluster.nats')) return null
+  return findFlagValue(words, 'cluster.name') || hostname()
 }

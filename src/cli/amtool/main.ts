@@ -38,7 +38,7 @@ import { applySettings, readSettings, settingsFiles } from './settings.ts'
 import { addSilence, expireSilences, importSilences, querySilences, updateSilences } from './silences.ts'
 import type { SilenceChange, SilenceToAdd } from './silences.ts'
 import { renderTemplate } from './templates.ts'
-import { localListener } from '../init/local-service.ts'
+import { localUrl } from '../init/local-service.ts'
 import { environmentOf, expandEnvOption, type ExpandEnvFlag } from '../tool/expand-env-option.ts'
 import { readableDefaults } from '../tool/readable-defaults.ts'
 
@@ -89,8 +89,8 @@ type GlobalFlags = Readonly<{
 
 /** Without a URL, a command uses the server of `promhive init`, unless it reads a configuration file instead. */
 function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: ToolIo): Session {
-  const service = readsFile ? null : localListener('alertmanager.', io)
-  const url = flags['alertmanager.url'] || (service?.url ?? '')
+  const serviceUrl = readsFile ? null : localUrl('alertmanager', io)
+  const url = flags['alertmanager.url'] || (serviceUrl ?? '')
   const client = (): Client => {
     if (url === '') throw new PromhiveError('BAD_REQUEST', 'required flag --alertmanager.url not provided')
     const { timeout: timeoutMs, versionCheck: checksVersion, verbose: isVerbose } = flags

@@ -1,18 +1,62 @@
 // Finds the server that `promhive init` has set up in the current directory, or as the service of this machine, so that
-// tools need neither its URL nor its password. Both follow from its current flags. Those of the service are in a
-// systemd environment file (`flagsFile`) as ARGS="--flag=value …". This module also reads and writes that syntax.
+// tools need neither its URL nor its password. Both follow from the server's current flags.
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
+import { findFlagValue } from '../../config/flag-parser.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
 import { isOfThisMachine, reachable } from './addresses.ts'
-import { decodeEnvironmentFile, type EnvironmentFile } from './environment-file.ts'
-import { flagsFile, serviceDirectory } from './setup.ts'
+import { listensOnPort } from './port-owner.ts'
+import { serviceArguments } from './service-arguments.ts'
+import { serviceDirectory } from './setup.ts'
 import { flagsIn, isOfOtherUser, startFile } from './start-file.ts'
 
 type Files = Pick<ConfigFiles, 'readFile'>
-/** The prefix of a listener's flags. */
-type Part = '' | 'alertmanager.'
-type Listener = Readonly<{ url: string; httpConfigFile: string }>
-/** `words` are its flags, `directory` has its login for tools, and `uid` returns the user that it runs as. */
-type LocalServer = Readonly<{ words: readonly string[]; directory: string; uid: () => string | undefined }>
+
+type LocalServer = Readonly<{
+  flags: readonly string[]
+  /** Has the login for tools. */
+  directory: string
+  /** The user that the server runs as; null if that is unknown. */
+  uid: number | null
+}>
+
+/** `loginFile` is an HTTP client configuration; null if the server needs none, or if it must not be sent. */
+type Listener = Readonly<{ url: string; loginFile: string | null }>
+
+/** The parts of a server that have their own listener. */
+const parts = {
+  prometheus: { flagPrefix: '', defaultAddress: ':9090' },
+  alertmanager: { flagPrefix: 'alertmanager.', defaultAddress: ':9093' },
+} as const
+type Part = (typeof parts)[keyof typeof parts]
+
+/** The URL of a part of the local server; null if there is no such server, or if it lacks the part. */
+export function localUrl(part: keyof typeof parts, files: Files): string | null {
+  return localListeners([parts[part]], files)[0]?.url ?? null
+}
+
+/** The default of `--url`. */
+export const defaultUrl = (files: Files): string => localUrl('prometheus', files) ?? 'http://localhost:9090'
+
+/**
+ * Adds the login of a local server to a URL that leads to that server. No other server gets it.
+ * @returns `httpConfigFile` as for --http.config.file, where '' means none.
+ */
+export function withServiceLogin(url: string, files: Files): Readonly<{ url: string; httpConfigFile: string }> {
+  // `localhost` may also mean ::1, where another program can have the same port
+  const ipv4Url = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
+  // Two servers may name the same port. Only the one that listens there has a login, so try those first
+  const { withLogin = [], withoutLogin = [] } = Object.groupBy(
+    localListeners(Object.values(parts), files),
+    ({ loginFile }) => (loginFile === null ? 'withoutLogin' : 'withLogin'),
+  )
+  for (const listener of [...withLogin, ...withoutLogin]) {
+    const matchingUrl = [url, ipv4Url].find((one) => `${one}/`.startsWith(`${listener.url}/`))
+    if (matchingUrl === undefined) continue
+    // With TLS, the certificate identifies the server, and must be checked against the given name
+    return { url: url.startsWith('https:') ? url : matchingUrl, httpConfigFile: listener.loginFile ?? '' }
+  }
+  return { url, httpConfigFile: '' }
+}
 
 /** A line to append to the message about a response with this status, or ''. */
 export const loginAdvice = (status: number): string =>
@@ -20,129 +64,63 @@ export const loginAdvice = (status: number): string =>
     ? ''
     : '\nThe server needs a login: give --http.config.file, or use sudo for the service on this machine.'
 
-/** Empty if the file does not exist, or if this user may not read it. */
-export function readEnvironmentFile(path: string, files: Files): EnvironmentFile {
-  try {
-    return decodeEnvironmentFile(files.readFile(path))
-  } catch {
-    return { variables: new Map(), mistakes: [] }
-  }
-}
-
-/** The variables in the file with the flags. `serviceEnvironment` also has those from elsewhere. */
-export const serviceVariables = (files: Files): ReadonlyMap<string, string> =>
-  readEnvironmentFile(flagsFile, files).variables
-
-/** The words of $ARGS. Null if there is no service, or if this user may not read its flags. */
-export function serviceArguments(files: Files): string[] | null {
-  const value = serviceVariables(files).get('ARGS')
-  return value === undefined ? null : splitWords(value)
-}
-
-export function splitWords(value: string): string[] {
-  // A word ends at white space that is neither quoted nor escaped
-  return Array.from(value.matchAll(/(?:\\.|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\S)+/g), ([word]) => unquoted(word))
-}
-
-/** Where systemd splits a variable into words, a backslash escapes the next character, even within single quotes. */
-function unquoted(word: string): string {
-  const withoutQuotes = word.replace(/(\\.)|(["'])((?:\\.|[^\\])*?)\2/g, '$1$3')
-  return withoutQuotes.replace(/\\(.)/g, '$1')
-}
-
-// systemd removes backslashes twice: when it reads the file, and when it splits $ARGS into words
-export const inFile = (text: string): string => text.replace(/["\\`$]/g, '\\$&')
-const inVariable = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
-
-/** The assignment from which `serviceArguments` reads these words. */
-export const argumentsText = (words: readonly string[]): string =>
-  `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"`
-
 /** The flags of `promhive start` in the current directory. Null if there are none, or they are another user's. */
 export function directoryArguments(files: Files): string[] | null {
   const text = readText(startFile, files, [])
   return text === null || isOfOtherUser(startFile) ? null : flagsIn(text)
 }
 
-function serviceOf(files: Files): LocalServer | null {
-  const words = serviceArguments(files)
-  const uid = (): string | undefined => /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
-  return words && { words, directory: serviceDirectory, uid }
+/** The listeners of the current directory's server come before those of the service. */
+function localListeners(wanted: readonly Part[], files: Files): Listener[] {
+  const servers = [directoryServer(files), serviceServer(files)].filter((server) => server !== null)
+  return servers.flatMap((server) => wanted.flatMap((part) => findListener(server, part, files) ?? []))
 }
 
-/** The server of the current directory comes before the service. */
-function localServers(files: Files): LocalServer[] {
-  const words = directoryArguments(files)
-  const ofDirectory = words && { words, directory: '.', uid: () => process.getuid?.().toString() }
-  return [ofDirectory, serviceOf(files)].filter((server) => server !== null)
+function directoryServer(files: Files): LocalServer | null {
+  const flags = directoryArguments(files)
+  return flags && { flags, directory: '.', uid: process.getuid?.() ?? null }
 }
 
-/** How to reach the local server or its Alertmanager; null if there is none. */
-export function localListener(part: Part, files: Files): Listener | null {
-  return localServers(files).flatMap((server) => listenerOf(server, part, files) ?? [])[0] ?? null
+function serviceServer(files: Files): LocalServer | null {
+  const flags = serviceArguments(files)
+  if (flags === null) return null
+  const uid = /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
+  return { flags, directory: serviceDirectory, uid: uid === undefined ? null : Number(uid) }
 }
 
-/**
- * Null if the flags do not show that part. `httpConfigFile` is '' unless the server listens, has users, and this user
- * may read the password.
- */
-function listenerOf(server: LocalServer, part: Part, files: Files): Listener | null {
-  // Splits `--name=value`, so that each value is the word after its flag
-  const words = server.words.flatMap((word) => word.split(/=(.*)/, 2))
-  const flag = (name: string): string | undefined => words.find((_, i) => words[i - 1] === `--${part}${name}`)
+/** Null if the server's flags do not turn this part on. */
+function findListener(server: LocalServer, { flagPrefix, defaultAddress }: Part, files: Files): Listener | null {
+  const flag = (name: string): string | undefined => findFlagValue(server.flags, flagPrefix + name)
   if (flag('config.file') === undefined) return null
 
-  const webFile = flag('web.config.file')
-  const webConfig = webFile === undefined ? '' : (readText(webFile, files, []) ?? '')
-  const scheme = /^tls_server_config/m.test(webConfig) ? 'https' : 'http'
-  const address = reachable(flag('web.listen-address') ?? (part === '' ? ':9090' : ':9093'))
+  const address = reachable(flag('web.listen-address') ?? defaultAddress)
   // The directory may be a copy from elsewhere, which must not lead a tool and its login to another machine
   if (server.directory !== serviceDirectory && !isOfThisMachine(address)) return null
 
-  const prefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
-
-  const clientFile = `${server.directory}/client.yml`
-  const isReadable = [clientFile, `${server.directory}/promhive.password`].every((path) => readText(path, files, []))
-  const hasLogin = webConfig !== '' && isReadable && ownsPort(server, Number(address.split(':').at(-1)), files)
+  const webFile = flag('web.config.file')
+  const webConfig = webFile === undefined ? null : readText(webFile, files, [])
+  const scheme = webConfig && hasTlsSection(webConfig) ? 'https' : 'http'
+  const routePrefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
   return {
-    url: [`${scheme}://${address}`, ...prefix.split('/').filter(Boolean)].join('/'),
-    httpConfigFile: hasLogin ? clientFile : '',
+    url: [`${scheme}://${address}`, ...routePrefix.split('/').filter(Boolean)].join('/'),
+    // Without a web configuration, the server has no users
+    loginFile: webConfig ? usableLoginFile(server, address, files) : null,
   }
 }
 
-/** Whether the server's user listens on this port. While the server is stopped, another program may do so. */
-function ownsPort(server: LocalServer, port: number, files: Files): boolean {
-  const uid = server.uid()
-  const sockets = ['tcp', 'tcp6'].flatMap((name) => (readText(`/proc/net/${name}`, files, []) ?? '').split('\n'))
-
-  const listening = '0A'
-  // The columns have the local address as hexadecimal IP:PORT, the socket's state, and the user id of its owner
-  return sockets
-    .map((line) => line.trim().split(/ +/))
-    .some(
-      ([, local = '', , state, , , , owner]) =>
-        state === listening && owner === uid && parseInt(local.slice(-4), 16) === port,
-    )
+/** A file that does not parse may be in the middle of an edit, so any mention of the section counts. */
+function hasTlsSection(webConfig: string): boolean {
+  const section = 'tls_server_config'
+  const { root, problems } = parseYaml(webConfig, 'web configuration')
+  if (problems.length > 0) return webConfig.includes(section)
+  return root.kind === 'map' && root.pairs.some(({ key }) => key.text === section)
 }
 
-/** The default of `--url`. */
-export const defaultUrl = (files: Files): string => localListener('', files)?.url ?? 'http://localhost:9090'
-
-/** Adds the login of a local server to a URL that leads to that server. No other server gets it. */
-export function withServiceLogin(url: string, files: Files): Listener {
-  // `localhost` may also mean ::1, where another program can have the same port
-  const ipv4Url = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
-  const listeners = localServers(files).flatMap((server) =>
-    (['', 'alertmanager.'] as const).flatMap((part) => listenerOf(server, part, files) ?? []),
-  )
-  // The service may have taken over the port of the directory's server
-  const { withLogin = [], withoutLogin = [] } = Object.groupBy(listeners, ({ httpConfigFile }) =>
-    httpConfigFile === '' ? 'withoutLogin' : 'withLogin',
-  )
-  for (const listener of [...withLogin, ...withoutLogin]) {
-    const matchingUrl = [url, ipv4Url].find((one) => `${one}/`.startsWith(`${listener.url}/`))
-    // With TLS, the certificate identifies the server, and must be checked against the given name
-    if (matchingUrl) return { ...listener, url: url.startsWith('https:') ? url : matchingUrl }
-  }
-  return { url, httpConfigFile: '' }
+/** Null unless this user may read the password, and the server itself listens at the address. */
+function usableLoginFile({ directory, uid }: LocalServer, address: string, files: Files): string | null {
+  const loginFile = `${directory}/client.yml`
+  const isReadable = [loginFile, `${directory}/promhive.password`].every((path) => readText(path, files, []))
+  // While the server is stopped, another user's program may have its port, and must not get the password
+  const port = Number(address.split(':').at(-1))
+  return isReadable && uid !== null && listensOnPort(uid, port, files) ? loginFile : null
 }

@@ -7,7 +7,8 @@ import type { ConfigFiles } from '../../config/config-files.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
 import type { Environment } from '../../core/yaml/environment.ts'
 import type { EnvironmentFile } from './environment-file.ts'
-import { readEnvironmentFile, splitWords } from './local-service.ts'
+import { readEnvironmentFile } from './service-arguments.ts'
+import { splitWords } from './systemd-words.ts'
 import { flagsFile, variablesFile } from './setup.ts'
 
 type Variables = ReadonlyMap<string, string>

@@ -7,7 +7,8 @@ import { join } from 'node:path'
 import { localDirectory, serviceDirectory } from '../../config/init-layout.ts'
 import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'
 import { parseEnvironmentFile } from '../init/environment-file.ts'
-import { inFile, readEnvironmentFile, splitWords } from '../init/local-service.ts'
+import { readEnvironmentFile } from '../init/service-arguments.ts'
+import { escapeForFile, splitWords } from '../init/systemd-words.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { variablesFile } from '../init/setup.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
@@ -42,7 +43,7 @@ export async function joinedEnvironment(fetched: MemberFiles, service: NodeServi
   const carried = Object.entries(fetched.variables.proxy).filter(([name]) => isProxyVariable(name) && isLacking(name))
   if (carried.length === 0 || own.some(([name]) => isProxyVariable(name))) return { ...unchanged, warnings }
 
-  const text = carried.map(([name, value]) => `${name}="${inFile(value)}"\n`).join('')
+  const text = carried.map(([name, value]) => `${name}="${escapeForFile(value)}"\n`).join('')
   return {
     variables: { ...Object.fromEntries(carried), ...present },
     // The URL of a proxy may have a password

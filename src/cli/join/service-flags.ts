@@ -6,7 +6,7 @@ import { serviceSecretFile } from '../../config/init-layout.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { isWildcard, printAddress, splitHostPort } from '../../core/model/net/address.ts'
 import { isLoopback } from '../init/loopback.ts'
-import { argumentsText } from '../init/local-service.ts'
+import { argumentsText } from '../init/systemd-words.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
 
 /** The options of `join` and `cluster invite` that describe this node. */

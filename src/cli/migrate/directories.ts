@@ -2,7 +2,8 @@
 import { lstatSync, realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Host } from '../../core/ports/host.ts'
-import { serviceArguments } from '../init/local-service.ts'
+import { findFlagValue } from '../../config/flag-parser.ts'
+import { serviceArguments } from '../init/service-arguments.ts'
 import { dataDirectory } from '../init/setup.ts'
 import { refusal, type Plan } from './plan.ts'
 
@@ -55,14 +56,12 @@ export const ownEntries = ({ disk }: Host, directory: string): string[] =>
  */
 export function ownDirectories(host: Host, plan: Plan): Readonly<{ samples: string; alertmanager: string }> {
   const given = serviceArguments({ readFile: (path) => host.disk.read(host.root + path) }) ?? []
-  // Splits `--name=value`, so that a value is always the word after its flag
-  const words = given.flatMap((word) => word.split(/=(.*)/, 2))
   const pathOf = (flag: string, otherwise: string): string => {
-    const path = resolve(stateDirectory(host), words.find((_, i) => words[i - 1] === flag) || otherwise)
+    const path = resolve(stateDirectory(host), findFlagValue(given, flag) || otherwise)
     return host.disk.exists(path) ? path : otherwise
   }
-  const samples = pathOf('--storage.tsdb.path', plan.dataDirectory)
-  return { samples, alertmanager: pathOf('--alertmanager.storage.path', `${samples}/alertmanager`) }
+  const samples = pathOf('storage.tsdb.path', plan.dataDirectory)
+  return { samples, alertmanager: pathOf('alertmanager.storage.path', `${samples}/alertmanager`) }
 }
 
 export const hasPromhiveRun = (host: Host, plan: Plan): boolean =>

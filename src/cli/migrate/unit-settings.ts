@@ -3,7 +3,7 @@
 // The old units are the systemd services of Prometheus and Alertmanager that `promhive migrate` replaces. Their
 // `properties` are the output of `systemctl show`, with a line for each value of a repeated setting.
 import type { Account } from '../../core/ports/systemd.ts'
-import { argumentsText, inFile } from '../init/local-service.ts'
+import { argumentsText, escapeForFile } from '../init/systemd-words.ts'
 import { unitFiles } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
 import { isTemporary } from './directories.ts'
@@ -128,7 +128,7 @@ export function droppedDirectives({ directives }: Unit): string[] {
 export function flagsText(words: readonly string[], environment: Readonly<Record<string, string>>): string {
   return [
     '# The flags of promhive serve. After a change: systemctl restart promhive',
-    ...Object.entries(environment).map(([name, value]) => `${name}="${inFile(value)}"`),
+    ...Object.entries(environment).map(([name, value]) => `${name}="${escapeForFile(value)}"`),
     `${argumentsText(words)}\n`,
   ].join('\n')
 }

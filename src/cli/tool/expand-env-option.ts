@@ -4,7 +4,7 @@ import { Option } from 'commander'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
 import type { Environment } from '../../core/yaml/environment.ts'
-import { serviceArguments } from '../init/local-service.ts'
+import { serviceArguments } from '../init/service-arguments.ts'
 import { serviceEnvironment } from '../init/service-environment.ts'
 
 export type ExpandEnvFlag = Readonly<{ 'config.expandEnv': boolean }>

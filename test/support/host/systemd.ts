@@ -3,7 +3,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { messageOf, PromhiveError } from '../../../src/core/base/errors.ts'
-import { serviceArguments } from '../../../src/cli/init/local-service.ts'
+import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { readAssignments } from '../../../src/core/ports/node/systemd.ts'
 import type { Account, MainProcess, Systemd } from '../../../src/core/ports/systemd.ts'
 

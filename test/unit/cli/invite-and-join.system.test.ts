@@ -2,7 +2,7 @@
 // real servers and systemd.
 import { chmodSync, linkSync, rmSync, truncateSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { argumentsText } from '../../../src/cli/init/local-service.ts'
+import { argumentsText } from '../../../src/cli/init/systemd-words.ts'
 import { unitFiles } from '../../../src/cli/init/service.ts'
 import { flagsFile, variablesFile } from '../../../src/cli/init/setup.ts'
 import { enterPhase } from '../../../src/cli/migrate/plan.ts'

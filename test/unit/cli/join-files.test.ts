@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { serviceArguments } from '../../../src/cli/init/local-service.ts'
+import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { fetchFiles } from '../../../src/cli/join/member-files.ts'
 import { flagsOf, inheritedWords, withArguments } from '../../../src/cli/join/service-flags.ts'
 import { namedPaths } from '../../../src/config/node/named-paths.ts'

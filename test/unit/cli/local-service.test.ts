@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { defaultUrl, serviceArguments } from '../../../src/cli/init/local-service.ts'
+import { defaultUrl } from '../../../src/cli/init/local-service.ts'
+import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { completed } from '../../../src/cli/tool/api-client.ts'
 
 const socket = (uid, state = '0A') =>
@@ -32,6 +33,11 @@ it.each([
   ['http://127.0.0.1:9092/a', service('--web.listen-address :9092 --web.external-url=https://proxy.example/a/')],
   ['http://127.0.0.1:9090', service('--web.route-prefix=/ --web.external-url=https://proxy.example/a')],
   ['https://127.0.0.1:9090', service('', { 'web.yml': 'tls_server_config: {}' })],
+  ['https://127.0.0.1:9090', service('', { 'web.yml': '{"tls_server_config": {"cert_file": "a.pem"}}' })],
+  ['https://127.0.0.1:9090', service('', { 'web.yml': 'tls_server_config:\n  cert_file: [' })],
+  ['http://127.0.0.1:9090', service('', { 'web.yml': '# tls_server_config: {}\nbasic_auth_users: {}' })],
+  ['http://127.0.0.1:9090/a=b', service('--no-such-flag --web.route-prefix /a=b')],
+  ['http://127.0.0.1:9091', service('--web.listen-address=:9091 --web.listen-address=:9092')],
 ])('finds the server at %s', (url, files) => expect(defaultUrl(files)).toBe(url))
 
 it('gives the password only to the service, and only if no other login is given', () => {

@@ -1,7 +1,7 @@
 // The decisions of `promhive migrate`. test/install/migrate.test.ts runs the command with systemd.
 import { describe, expect, it } from 'vitest'
 import { encodeSilence } from '../../../protocols/alertmanager/silence.ts'
-import { serviceArguments } from '../../../src/cli/init/local-service.ts'
+import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { sendsAlertsTo } from '../../../src/cli/migrate/alert-destination.ts'
 import { mergeEntries } from '../../../src/cli/migrate/alertmanager-state.ts'
 import { differencesOf } from '../../../src/cli/migrate/differences.ts'

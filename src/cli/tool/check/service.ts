@@ -12,7 +12,7 @@ import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file
 import { checkHistory } from '../../../server/history.ts'
 import { loadUsable } from '../../../server/prometheus/configuration.ts'
 import { actedOnFlags, checkHiveMode, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
-import { splitWords } from '../../init/local-service.ts'
+import { splitWords } from '../../init/systemd-words.ts'
 import {
   runningVariables,
   serviceEnvironment,

@@ -1,0 +1,24 @@
+// The quoting of words in a systemd variable, such as the flags in ARGS="--flag=value …".
+// systemd removes backslashes twice: when it reads the environment file, and when it splits a variable into words.
+
+/** The words of a variable's value. */
+export function splitWords(value: string): string[] {
+  // A word ends at white space that is neither quoted nor escaped
+  return Array.from(value.matchAll(/(?:\\.|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\S)+/g), ([word]) => unquoted(word))
+}
+
+/** Where systemd splits a variable into words, a backslash escapes the next character, even within single quotes. */
+function unquoted(word: string): string {
+  const withoutQuotes = word.replace(/(\\.)|(["'])((?:\\.|[^\\])*?)\2/g, '$1$3')
+  return withoutQuotes.replace(/\\(.)/g, '$1')
+}
+
+/** Escapes text that is to stand between double quotes in an environment file. */
+export const escapeForFile = (text: string): string => text.replace(/["\\`$]/g, '\\$&')
+
+/** Escapes a word so that `splitWords` returns it unchanged. */
+const escapeWord = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
+
+/** The assignment of these words to ARGS, with one word on each line. */
+export const argumentsText = (words: readonly string[]): string =>
+  `ARGS="${words.map((word) => escapeForFile(escapeWord(word))).join(' \\\n  ')}"`
