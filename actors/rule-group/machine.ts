@@ -1,7 +1,8 @@
-// The state machine that decides when a rule group is evaluated. A slot is a scheduled evaluation time. See `ruleGroup`
-// for the states.
+// The state machine of a rule group: it waits, evaluates and looks up slots, as schedule.ts decides. A slot is a
+// scheduled evaluation time.
 import { assign, fromPromise, setup } from 'xstate'
-import { slotBefore } from '../../src/alerting/rules/slots.ts'
+import { afterLookup, extraEvaluationMs, firstDecision, mayRetry, nextDecision, waitMs } from './schedule.ts'
+import type { Decision, History, Lookup, Schedule, Timing } from './schedule.ts'
 
 /**
  * The rule group that the machine controls; GroupState in src/alerting/rules is one. `evaluate` rejects only because of
@@ -25,79 +26,37 @@ export interface GroupWork {
   stop(): void
 }
 
-export type RuleGroupInput = Readonly<{
-  work: GroupWork
-  intervalMs: number
-  /** The offset of the slots within the interval. */
-  phaseMs: number
-  nowMs: () => number
-  /**
-   * The progress of a machine that failed or was replaced. Later slots count as missed, except for the latest, which is
-   * evaluated.
-   */
-  before: RuleGroupProgress | null
-  /**
-   * If the group is taken over from another node, the approximate time of its last evaluation there; otherwise null.
-   * The exact time is looked up in the samples that the group wrote. All later slots are then evaluated, each at its
-   * own timestamp.
-   */
-  takenOverMs: number | null
-  /** Whether other nodes may evaluate the group instead of this one. */
-  isShared: boolean
-}>
-export type RuleGroupProgress = {
-  /** The last slot that was evaluated; at first the one before the start. */
-  slotMs: number
-  evaluations: number
+export type RuleGroupInput = Timing & History & Readonly<{ work: GroupWork; nowMs: () => number }>
+
+type Context = Pick<RuleGroupInput, 'work' | 'nowMs'> & {
+  schedule: Schedule
+  /** What the schedule has decided last. */
+  action: Decision['action']
+  /** Null except in `lookingBack` and `lookingAgain`. */
+  lookup: Lookup | null
+  /** Whether `stop` has arrived during an evaluation, so that the machine ends after it. */
+  stopping: boolean
+  /** Called at the end of the running evaluation, if that was requested by a user. */
+  onEvaluated: (() => void) | null
 }
 
-type Context = RuleGroupInput &
-  RuleGroupProgress & {
-    /** Slots up to this one are evaluated one by one, however late. Of later overdue slots, only the latest is. */
-    catchUpUntilMs: number
-    /** The number of failed attempts to look up the previous owner's last evaluation. */
-    lookups: number
-    /** Whether the group has fallen behind its schedule, and has not been on time since. */
-    isBehind: boolean
-    /** Whether `stop` has arrived during an evaluation, so that the machine ends after it. */
-    stopping: boolean
-    /** Called at the end of the running evaluation, if that was requested by a user. */
-    onEvaluated: (() => void) | null
-  }
-
-function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
-  return slotBefore(nowMs(), intervalMs, phaseMs)
-}
-
-/** Whether the wall clock is now more than an interval before the last evaluated slot. */
-const clockWasSetBack = (context: Context): boolean => context.slotMs - latestSlot(context) > context.intervalMs
-
-/**
- * Whether samples of this time are from an evaluation on request, which says nothing about the slots before it. Only a
- * group that was already running here can tell: another node's slots may have another phase.
- */
-function isExtraEvaluation({ evaluations, before, slotMs, intervalMs, phaseMs }: Context, timeMs: number): boolean {
-  const wasRunning = evaluations > 0 || before !== null
-  return wasRunning && timeMs > slotMs && timeMs !== slotBefore(timeMs, intervalMs, phaseMs)
-}
-
-/** How far back missed slots are evaluated. */
-const catchUpMsMax = 60_000
-const lookupsMax = 6
 const lookupRetryMs = 1_000
 
+function contextFor(decision: Decision): Pick<Context, 'schedule' | 'action' | 'lookup'> {
+  const { schedule, action } = decision
+  return { schedule, action, lookup: action === 'lookUp' ? decision.lookup : null }
+}
+
 /**
- * The schedule of a rule group. Slots are at `phaseMs + k * intervalMs`; the first one is the next after the start. If
- * an evaluation takes longer than the interval, the latest slot that has passed is evaluated immediately, and those in
- * between count as missed. In a hive, slots that passed while the group moved between nodes or its node was stalled are
- * evaluated late, one after the other; `lookingBack` finds the last one that any node evaluated. A group that is always
- * too slow still misses slots. If the wall clock is set back by more than an interval, the group continues with the
- * slots of the new time.
+ *   start ──▶ decided ──▶ waiting, lookingBack or evaluating, at once
  *
- *   lookingBack, if another node had the group ──▶ waiting ──slots have passed──▶ lookingBack
- *   waiting ──slot──▶ evaluating ──done──▶ waiting
- *   waiting ──evaluate──▶ answering: one additional evaluation ──done──▶ waiting
- *   stop: at once from lookingBack and waiting; from evaluating and answering when they are done ──▶ stopped (final)
+ *   waiting ──the next slot is due──▶ decided
+ *   waiting ──evaluate──▶ answering ──done──▶ waiting
+ *   evaluating ──done──▶ waiting
+ *   lookingBack ──done──▶ waiting
+ *   lookingBack ──failed──▶ lookingAgain ──a second later──▶ lookingBack, or waiting after the last attempt
+ *
+ *   stop ──▶ stopped (final): from evaluating and answering when they are done, and otherwise at once
  */
 export const ruleGroup = setup({
   types: {
@@ -112,31 +71,19 @@ export const ruleGroup = setup({
     ),
   },
   delays: {
-    // The wait is never longer than one interval, even if the wall clock changes.
-    untilSlot: ({ context: { slotMs, intervalMs, nowMs } }) =>
-      Math.min(intervalMs, Math.max(0, slotMs + intervalMs - nowMs())),
+    untilSlot: ({ context }) => waitMs(context.schedule, context.nowMs()),
   },
   actions: {
-    // Continues after the slot that the lookup found (`lastMs`; null if none). Never repeats a slot that this machine
-    // has evaluated, and goes back at most `catchUpMsMax`.
-    resumeAfterLookup: assign(({ context }, lastMs: number | null) => {
-      const { slotMs, intervalMs, phaseMs, takenOverMs, evaluations } = context
-      const evaluatedHereMs = evaluations > 0 ? slotMs : 0
-      const foundMs = lastMs === null || isExtraEvaluation(context, lastMs) ? slotMs : lastMs
-      const doneMs = Math.max(foundMs, evaluatedHereMs, takenOverMs! - catchUpMsMax)
-      return { catchUpUntilMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
+    decide: assign(({ context: { schedule, work, nowMs } }) => {
+      const decision = nextDecision(schedule, nowMs(), work)
+      if (decision.action === 'evaluate' && decision.missedSlots > 0) work.missed(decision.missedSlots)
+      return contextFor(decision)
     }),
-    // A group that has fallen behind is treated as just taken over, because another node may have evaluated it
-    startCatchingUp: assign(({ context }) => ({ takenOverMs: context.nowMs(), lookups: 0, isBehind: true })),
-    // Chooses the slot to evaluate: the next one while catching up, and otherwise the latest
-    takeSlot: assign(({ context }) => {
-      const { slotMs, intervalMs, work, evaluations, catchUpUntilMs } = context
-      if (slotMs < catchUpUntilMs) return { slotMs: slotMs + intervalMs, evaluations: evaluations + 1 }
-      const latest = latestSlot(context)
-      const passed = Math.round((latest - slotMs) / intervalMs)
-      if (passed > 1) work.missed(passed - 1)
-      return { slotMs: latest, evaluations: evaluations + 1, isBehind: passed > 1 }
-    }),
+    countFailure: assign(({ context: { lookup } }) => ({ lookup: { ...lookup!, failures: lookup!.failures + 1 } })),
+    endLookup: assign(({ context: { schedule, lookup, nowMs } }, foundMs: number | null) => ({
+      schedule: afterLookup(schedule, lookup!, foundMs, nowMs()),
+      lookup: null,
+    })),
     answer: ({ context }) => context.onEvaluated?.(),
     endEarly: assign(({ context }) => {
       context.work.stop()
@@ -144,86 +91,71 @@ export const ruleGroup = setup({
     }),
   },
   guards: {
-    // A machine that continues the progress of another (`before`) knows its last slot, and needs no lookup
-    isTakenOver: ({ context }) => context.takenOverMs !== null && context.before === null,
-    mayRetryLookup: ({ context }) => context.takenOverMs !== null && context.lookups < lookupsMax,
-    // If the clock was only corrected a little, no slot is evaluated twice
-    slotIsNew: ({ context }) => latestSlot(context) > context.slotMs || clockWasSetBack(context),
-    // In a hive: more than one slot is due, and the group is neither catching up already nor simply too slow
-    slotsHavePassed: ({ context }) =>
-      context.isShared &&
-      (!context.isBehind || context.work.canCatchUp) &&
-      context.slotMs >= context.catchUpUntilMs &&
-      latestSlot(context) - context.slotMs > context.intervalMs,
+    mustLookUp: ({ context }) => context.action === 'lookUp',
+    mustEvaluate: ({ context }) => context.action === 'evaluate',
+    mayRetryLookup: ({ context }) => mayRetry(context.lookup!),
     stopping: ({ context }) => context.stopping,
   },
 }).createMachine({
   id: 'rule-group',
-  context: ({ input }) => ({
-    ...input,
-    slotMs: input.before?.slotMs ?? slotBefore(input.takenOverMs ?? input.nowMs(), input.intervalMs, input.phaseMs),
-    catchUpUntilMs: input.takenOverMs === null ? 0 : latestSlot(input),
-    evaluations: input.before?.evaluations ?? 0,
-    lookups: 0,
-    isBehind: false,
+  context: ({ input: { work, nowMs, before, takenOverMs, ...timing } }) => ({
+    work,
+    nowMs,
+    ...contextFor(firstDecision(timing, { before, takenOverMs }, nowMs())),
     stopping: false,
     onEvaluated: null,
   }),
-  initial: 'starting',
+  initial: 'decided',
   states: {
-    starting: { always: [{ guard: 'isTakenOver', target: 'lookingBack' }, { target: 'waiting' }] },
-    lookingBack: {
-      on: { stop: 'stopped' },
-      invoke: {
-        src: 'lastSlot',
-        input: ({ context: { work, takenOverMs } }) => ({ work, sinceMs: takenOverMs! - catchUpMsMax }),
-        onDone: { target: 'waiting', actions: { type: 'resumeAfterLookup', params: ({ event }) => event.output } },
-        onError: { target: 'lookingAgain', actions: assign({ lookups: ({ context }) => context.lookups + 1 }) },
-      },
-    },
-    // Retrying delays nothing, because rules cannot be evaluated either while the storage is unavailable.
-    lookingAgain: {
-      on: { stop: 'stopped' },
-      after: {
-        [lookupRetryMs]: [
-          { guard: 'mayRetryLookup', target: 'lookingBack' },
-          { target: 'waiting', actions: { type: 'resumeAfterLookup', params: null } },
-        ],
-      },
+    decided: {
+      always: [
+        { guard: 'mustLookUp', target: 'lookingBack' },
+        { guard: 'mustEvaluate', target: 'evaluating' },
+        { target: 'waiting' },
+      ],
     },
     waiting: {
       on: {
         stop: 'stopped',
         evaluate: { target: 'answering', actions: assign({ onEvaluated: ({ event }) => event.done }) },
       },
-      after: {
-        untilSlot: [
-          { guard: 'slotsHavePassed', target: 'lookingBack', actions: 'startCatchingUp' },
-          { guard: 'slotIsNew', target: 'evaluating', actions: 'takeSlot' },
-          // By the wall clock, the next slot has not come yet
-          { target: 'waiting', reenter: true },
-        ],
-      },
+      after: { untilSlot: { target: 'decided', actions: 'decide' } },
     },
     evaluating: {
       on: { stop: { actions: 'endEarly' } },
       invoke: {
         src: 'evaluate',
-        input: ({ context: { work, slotMs } }) => ({ work, slotMs }),
+        input: ({ context: { work, schedule } }) => ({ work, slotMs: schedule.slotMs }),
         onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
       },
     },
-    // An extra evaluation on request. Its time is now, but after the last slot, so that its samples are in order.
+    // An extra evaluation on request
     answering: {
       on: { stop: { actions: 'endEarly' } },
       exit: 'answer',
       invoke: {
         src: 'evaluate',
-        input: ({ context }) => ({
-          work: context.work,
-          slotMs: clockWasSetBack(context) ? context.nowMs() : Math.max(context.nowMs(), context.slotMs + 1),
-        }),
+        input: ({ context: { work, schedule, nowMs } }) => ({ work, slotMs: extraEvaluationMs(schedule, nowMs()) }),
         onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
+      },
+    },
+    lookingBack: {
+      on: { stop: 'stopped' },
+      invoke: {
+        src: 'lastSlot',
+        input: ({ context: { work, lookup } }) => ({ work, sinceMs: lookup!.sinceMs }),
+        onDone: { target: 'waiting', actions: { type: 'endLookup', params: ({ event }) => event.output } },
+        onError: { target: 'lookingAgain', actions: 'countFailure' },
+      },
+    },
+    // Retrying delays nothing, because rules cannot be evaluated either while the storage is unavailable
+    lookingAgain: {
+      on: { stop: 'stopped' },
+      after: {
+        [lookupRetryMs]: [
+          { guard: 'mayRetryLookup', target: 'lookingBack' },
+          { target: 'waiting', actions: { type: 'endLookup', params: null } },
+        ],
       },
     },
     stopped: { type: 'final' },

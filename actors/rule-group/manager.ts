@@ -231,7 +231,8 @@ export class RuleManager {
   }
 
   async #runIfMissed({ state, actor }: Running): Promise<void> {
-    const slotMs = slotBefore(this.#deps.clock.nowMs(), state.intervalMs, actor?.snapshot()?.context.phaseMs ?? 0)
+    const phaseMs = actor?.snapshot()?.context.schedule.phaseMs ?? 0
+    const slotMs = slotBefore(this.#deps.clock.nowMs(), state.intervalMs, phaseMs)
     if (await state.hasMissed(slotMs)) actor?.send({ type: 'evaluate', done: () => {} })
   }
 
@@ -353,7 +354,7 @@ export class RuleManager {
     const endings: Promise<void>[] = []
     for (const [key, group] of leaving) {
       await yieldIfDue()
-      if (share !== undefined) lastSlotsMs.set(key, group.actor?.snapshot()?.context.slotMs)
+      if (share !== undefined) lastSlotsMs.set(key, group.actor?.snapshot()?.context.schedule.slotMs)
       endings.push(this.#stopGroup(group))
     }
     await Promise.all(endings)
@@ -478,7 +479,7 @@ export class RuleManager {
           phaseMs,
           nowMs: () => clock.nowMs(),
           before:
-            failed?.snapshot.context ??
+            failed?.snapshot.context.schedule ??
             (group.replacedSlotMs === undefined ? null : { slotMs: group.replacedSlotMs, evaluations: 0 }),
           takenOverMs,
           isShared,

@@ -142,7 +142,7 @@ it.each([
   const { actor, seen, until } = start(given)
   await until(end)
   expect(seen).toMatchObject({ slots, missed, lookups })
-  expect(actor.getSnapshot().context.evaluations).toBe(slots.length)
+  expect(actor.getSnapshot().context.schedule.evaluations).toBe(slots.length)
 })
 
 it.each([
