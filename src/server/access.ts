@@ -1,4 +1,5 @@
-// Opens the access control of a program. Its code is loaded only with --web.access.file.
+// Opens the access file, which says who may log in and with which rights. The code that implements it is loaded only
+// with --web.access.file.
 import type { Logger } from '../core/base/logger.ts'
 import { nodeClock } from '../core/ports/node/clock.ts'
 import type { Settings } from './prometheus/settings.ts'

@@ -1,5 +1,5 @@
-// Serves files as they are: those of the web application, and of --web.user-assets. The HTTP edge removes dot segments
-// from paths. Here, symbolic links are resolved as well, and files outside of the directory are refused.
+// Serves the static files of the web application and of --web.user-assets. The HTTP server has already removed `.` and
+// `..` from paths. Here, symbolic links are resolved as well, and files outside of the directory are refused.
 import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -46,7 +46,7 @@ export function readBelow(directory: string, path: string): Uint8Array | null {
 
 /** The web application that `npm run build` has made from src/web/ui; null if it has not been built. */
 export function webApplication(): AssetsBackend | null {
-  // For a built program it is next to the programs, otherwise in dist/ next to the sources
+  // The first path applies when this code runs from the built bundle, and the second when it runs from src/
   const built = ['../../ui', '../../dist/ui'].map((path) => fileURLToPath(new URL(path, import.meta.url)))
   const directory = built.find((path) => pathExists(`${path}/index.html`))
   return directory === undefined ? null : userAssets(directory)

@@ -5,7 +5,7 @@ import type { DialCounts } from '../core/ports/node/http/counts.ts'
 
 const reasons = ['resolution', 'refused', 'timeout', 'unknown'] as const
 
-/** @returns a function that gives the counters for clients with a name, and creates all their series. */
+/** @returns a function that takes the name of an HTTP client, creates its series, and returns its counters. */
 export function dialMetrics(registry: MetricsRegistry): (name: string) => DialCounts {
   const counter = (what: string, help: string, ...labels: string[]) =>
     registry.counter(`net_conntrack_dialer_conn_${what}_total`, `Total number of connections ${help}`, [

@@ -1,5 +1,5 @@
-// Lists the files below --web.dashboards, and the saved ones. Mounted ConfigMaps consist of links, so links are
-// followed, but only to files below this directory.
+// Lists and reads the files of dashboards: those below --web.dashboards, and those that users have saved in the data
+// directory. Mounted ConfigMaps consist of symbolic links, so links are followed, but only within the directory.
 import { isUtf8 } from 'node:buffer'
 import { accessSync, constants, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -66,7 +66,7 @@ function whyReadOnly(directory: string, path: string): string {
 function filesBelow(directory: string, folder: string, depth: number): ReturnType<DashboardFiles['list']> {
   const names = readdirSync(join(directory, folder)).toSorted()
   return names.flatMap((name) => {
-    // Kubernetes stores versions of a ConfigMap in directories with such names, and links to their files
+    // Kubernetes stores the versions of a ConfigMap in hidden directories. The visible names link to their files
     if (name.startsWith('.') || isForeignFile(name)) return []
     const path = folder === '' ? name : `${folder}/${name}`
     const found = ifUsable(() => {

@@ -1,4 +1,4 @@
-// Completes --web.external-url for the server and the Pushgateway, whose originals accept more than absolute URLs.
+// Turns --web.external-url into an absolute URL. Prometheus and the Pushgateway also accept partial URLs there.
 import { hostname } from 'node:os'
 import { PromhiveError } from '../core/base/errors.ts'
 import { redactUrl } from '../core/model/net/url.ts'
@@ -7,7 +7,7 @@ import { parseHttpUrl } from '../core/ports/http-url.ts'
 /**
  * Returns an absolute URL without a trailing slash.
  * @param given '' or a path (`prom`, `/prom`) stands for that path on this machine.
- * @param own how this program listens.
+ * @param own the scheme and port of this program's listener.
  * @throws PromhiveError CONFIG_INVALID
  */
 export function absoluteExternalUrl(given: string, own: Readonly<{ scheme: 'http' | 'https'; port: string }>): string {

@@ -1,8 +1,8 @@
 // Implements --config.fallback-path: a start with invalid files uses a copy of the configuration that was last applied.
 // Otherwise a mistake would do no harm until the next reboot, and then stop the only program that could report it.
 //
-// The copy is JSON with the result of each read and glob, so that all paths stay the same, and with the environment
-// variables that were read. It has secrets, so only its owner may read it.
+// The copy is one JSON file. It records the result of each file read and glob under its original path, and the
+// environment variables that were read. It contains secrets, so only its owner may read it.
 // Files that control access are never read from the copy, because a removed user must not return.
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { messageOf } from '../core/base/errors.ts'

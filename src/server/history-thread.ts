@@ -1,4 +1,4 @@
-// The program of the thread that reads the bucket: the history on Node's ports.
+// The entry point of the thread that accesses the object storage bucket (the "history"), with Node's real adapters.
 import type { WorkerPort } from '../core/ports/compute.ts'
 import { nodeClock } from '../core/ports/node/clock.ts'
 import { collectGarbage } from '../core/ports/node/collect-garbage.ts'

@@ -1,11 +1,11 @@
 import type { WorkerEntry } from '../core/ports/compute.ts'
 
 /**
- * The program of the thread that reads the bucket. It is imported here only if it runs inline; a thread loads it by
- * itself.
+ * Says where the code of the thread that accesses the bucket is. A real thread loads `module` by itself. `inline` is
+ * for running the same code on the main thread, and imports it only then.
  */
 export const historyWorker: WorkerEntry = {
-  // Built programs are in the same places as the sources, as CommonJS
+  // The first path applies when this code runs from src/, and the second to the build, which is CommonJS
   module: new URL(import.meta.url.endsWith('.ts') ? './history-thread.ts' : '../history-thread.cjs', import.meta.url),
   inline: async (port, setup) => (await import('./history-thread.ts')).worker(port, setup),
 }

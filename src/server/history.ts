@@ -1,11 +1,13 @@
 // Connects a server to its history: the samples in an object storage bucket. Loaded only with --objstore.config-file or
 // --objstore.config.
 //
-// A separate thread accesses the bucket, and `HistoryClient` calls that thread. The claim is the object in the bucket
-// that says which storage uses a set of external labels. The ledger lists the deletions that the local storage has
-// applied. The origin describes the storage from whose backup this one was restored. Shipping is the upload of local
-// blocks. A missed deletion is one that the bucket has and the ledger lacks, as after a restore from an older backup.
-// See docs/internals/bucket.md.
+// A separate thread accesses the bucket, and `HistoryClient` calls that thread. See docs/internals/bucket.md. Terms:
+//
+//   claim             the object in the bucket that says which storage uses a set of external labels
+//   ledger            the list of the deletions that the local storage has applied
+//   origin            describes the storage from whose backup this one was restored
+//   shipping          the upload of local blocks
+//   missed deletion   a deletion that the bucket has and the ledger lacks, as after a restore from an older backup
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../core/base/errors.ts'
 import type { Logger } from '../core/base/logger.ts'
@@ -75,7 +77,7 @@ export type HistoryPorts = Readonly<{
   listEveryMs?: number
   /** How often new blocks are looked for. Default: twice a minute. */
   uploadEveryMs?: number
-  /** Replaces the program of the history's thread, for other ports than node's. */
+  /** Replaces the entry point of the bucket's thread, so that it can run on other adapters than Node's. */
   entry?: WorkerEntry
 }>
 
@@ -180,7 +182,8 @@ function setupOf(
 }
 
 /**
- * The first start with a bucket fails if it does not exist or refuses the credentials. An outage stops no start.
+ * The first start with a bucket fails if the bucket does not exist or refuses the credentials. An outage of the bucket
+ * never prevents a start.
  * @param member null unless the server is a node of a hive.
  */
 export async function openHistory(

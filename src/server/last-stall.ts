@@ -1,4 +1,5 @@
-// Says on all pages and in the log that the previous process was ended because it was stuck.
+// Reports, on all web pages and in the log, that the previous process ended itself because a thread was stuck. That
+// process has left a file (the "stall record") in the data directory.
 import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import type { Notices } from '../alerting/alertmanager/storage-problems.ts'
 import { messageOf } from '../core/base/errors.ts'

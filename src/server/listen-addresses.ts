@@ -1,7 +1,7 @@
 // The addresses of an Alertmanager or a Pushgateway: those of its flags, or the sockets that systemd has opened for it.
 import { PromhiveError } from '../core/base/errors.ts'
 
-/** The first file that systemd passes to a service. Spec: sd_listen_fds(3). */
+/** The first file descriptor that systemd passes to a service. Spec: sd_listen_fds(3). */
 const firstFile = 3
 
 /** @returns addresses for startEdge. Throws CONFIG_INVALID if systemd has passed no socket to this process. */

@@ -1,4 +1,4 @@
-// Opens the tracing of a program, on Node's ports.
+// Sets up the tracing of a server with what is specific to Node (gzip, the runtime's version), and counts its spans.
 import { promisify } from 'node:util'
 import type { Logger } from '../core/base/logger.ts'
 import type { MetricsRegistry } from '../core/base/metrics.ts'

@@ -10,9 +10,10 @@ const lineLengthMax = 500
  */
 export function reloadProblems(thrown: unknown): string[] {
   const all = messageOf(thrown).split('\n')
-  // The first of several lines only counts the others
+  // If there are several lines, the first one only gives the number of problems
   const lines = all.length > 1 ? all.slice(1) : all
 
+  // The index at which each problem begins. Its explanation (an excerpt or a hint) follows on further lines
   const starts = lines.flatMap((line, i) => (isExplanation(line) ? [] : i))
   const shown = lines.slice(0, starts[problemsMax]).map((line) => (isExplanation(line) ? line : withoutValues(line)))
   return starts.length > problemsMax ? [...shown, `${starts.length - problemsMax} more problems are in the log`] : shown

@@ -4,7 +4,7 @@ import { clientBytes } from '../core/base/memory/client-memory.ts'
 import { collectGarbage } from '../core/ports/node/collect-garbage.ts'
 import { residentBytes } from '../core/ports/node/resident-memory.ts'
 
-/** Below this share of the limit, garbage does no harm, and a collection is not worth its pause. */
+/** While the process uses less than this share of its memory limit, a garbage collection is not worth its pause. */
 const collectFrom = 0.6
 
 /** @param limitBytes the memory limit of the process; Infinity: none. */

@@ -85,9 +85,9 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #shortened: Downtime | undefined
   /** The running `#exchange`, for which evaluations wait. */
   #exchanging: Promise<void> | undefined
-  /** The last write of a record, until it has ended. */
+  /** The latest write of a record while it is running; null once it has ended. */
   #writing: Promise<unknown> | null = null
-  /** The last task of `whenDurable`, until it has run. */
+  /** The latest task that waits in `whenDurable`; null once it has run. */
   #waiting: Promise<void> | null = null
 
   /** Reads the file. If the disk fails, the state is kept in memory until it works again. */

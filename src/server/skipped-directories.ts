@@ -7,7 +7,7 @@ import type { ConfigFiles } from '../config/config-files.ts'
 
 /** Records the skipped directories of one load of a configuration. */
 export class SkippedDirectories {
-  /** The load must use these instead of their source. */
+  /** Wraps the constructor's `source`. The load must read through this object, so that skips are recorded. */
   readonly files: ConfigFiles
   readonly #skipped: Readonly<{ warning: string; path: string }>[] = []
 

@@ -1,4 +1,4 @@
-// The program of a storage worker on Node's ports. Node's Compute starts it as a thread.
+// The entry point of a storage worker thread, with Node's real adapters. storage/storage-worker.ts refers to it.
 import type { WorkerPort } from '../core/ports/compute.ts'
 import { nodeClock } from '../core/ports/node/clock.ts'
 import { nodeDisk } from '../core/ports/node/disk.ts'
@@ -27,8 +27,8 @@ export function worker(port: WorkerPort, setup: unknown): void {
 }
 
 /**
- * These caches belong to the thread. A quarter of their share each is for label sets, their texts, open chunks and full
- * chunks.
+ * Limits this thread's caches for queries. The workers share the memory for these caches equally. A worker gives a
+ * quarter each to label sets, their texts, open chunks and full chunks.
  */
 function limitQueryCaches({ memory = memoryBudget(Infinity), workers = 1 }: WorkerSetup): void {
   const bytes = cacheBytes(memory, 'queries', Infinity) / workers / 4

@@ -93,8 +93,9 @@ export async function openAlertmanager(
   })
 
   // `lacksAlerts`: an embedded Alertmanager has run before, but has no file of alerts. Its notifications must then wait
-  // until the rules have sent their alerts again. Alone, it has run before if its log has entries. In a hive, an empty
-  // log counts too: other nodes may be waiting, and their delayed turns to notify could coincide with this node's
+  // until the rules have sent their alerts again.
+  // On a single server, entries in the notification log show that it has run before. In a hive, an empty log file
+  // counts too: other nodes may be waiting, and their delayed turns to notify could coincide with this node's
   const hasRunInHive = Boolean(embedded?.hive) && disk.exists(`${dataDirectory}/nflog`)
   const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
   const lacksAlerts =
@@ -114,7 +115,7 @@ export async function openAlertmanager(
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
     : silenceStore
   const schedules = new Scheduler(silenceStore, { ...silenceOptions, notices: ports.notices })
-  // A start within a window must mute before anything is notified
+  // If the start falls into a window of a scheduled silence, that silence must exist before any notification is sent
   await schedules.update()
 
   // The peer: Alertmanager's own gossip cluster if one is configured, wrapped for an embedded Alertmanager

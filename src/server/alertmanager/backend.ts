@@ -10,6 +10,7 @@ export function alertmanagerBackend(
   reload: () => Promise<void>,
   notices: AlertmanagerBackend['notices'] = new Map(),
 ): AlertmanagerBackend {
+  // The owner of a saved configuration is a tenant, or '' if it was saved without one
   const labelsOf = (owner: string) => (owner === '' ? [] : [alertmanager.tenancy.label, owner])
   return {
     matcherMode: alertmanager.options.matcherMode,

@@ -16,6 +16,7 @@ import { nodeClock } from '../../core/ports/node/clock.ts'
 import { explainProblem } from '../../core/schema/problem.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 
+/** Returns the loaded configuration, or throws CONFIG_INVALID with all its problems. */
 export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
   if (config !== null) return config
   const { length } = problems
@@ -47,6 +48,7 @@ export function loadTemplates(
         )
       }
     })
+  // A configuration that was saved by API contains the texts of its templates
   const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
   if (opened.kind === 'failed')
     throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)

@@ -21,13 +21,13 @@ import type { AlertmanagerTrial } from './outside.ts'
 
 export type EmbeddedAlertmanager = Readonly<{
   start: (host: Pick<Host, 'notices' | 'store' | 'hive' | 'incidents' | 'incidentRoutes'>) => Promise<void>
-  /** Null before the start. */
+  /** The interface through which the server's own rules deliver alerts. Null before the start. */
   own: () => OwnAlertmanager | null
-  /** The handler for `‹right› ‹method› ‹path›` of its API; null if there is none. */
+  /** Looks up a handler of the Alertmanager's API by a key of the form `‹right› ‹method› ‹path›`; null if none. */
   handler: (key: string) => Handler | null
   /** Null before the start. */
   running: () => Alertmanager | null
-  /** The servers to which its receivers connect. */
+  /** The servers to which the receivers connect. These are network routes, unrelated to the routes of alerts. */
   receiverRoutes: (disk: Disk) => ServerRoute[]
   reload: () => Promise<void>
   reloadZones: () => Promise<void>
@@ -64,6 +64,7 @@ export function embeddedAlertmanager(
   if (parsed.kind !== 'flags')
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
 
+  // By default, alerts may take up to an eighth of the memory
   const settings = alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8, budgetOf(flags).limitBytes)
   const server = new AlertmanagerServer(settings, logger, access, trial)
 

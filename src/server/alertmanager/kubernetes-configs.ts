@@ -1,4 +1,5 @@
-// Adds AlertmanagerConfigs from Kubernetes to the configuration file of an Alertmanager.
+// Adds AlertmanagerConfig resources from Kubernetes to the configuration file of an Alertmanager. Each resource is
+// converted to "sections": the routes, receivers, inhibit rules and time intervals that it contributes.
 import { hostname } from 'node:os'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
@@ -40,7 +41,8 @@ export function followConfigs(
       hostname: hostname(),
     },
     (sections) => {
-      // Added to the global settings of the file, and to nothing else of it
+      // Validates the sections in a minimal configuration that takes only `global` from the real file. Returns the
+      // problems, or null if there are none
       const global = valueAt(parseYaml(text(), '').root, 'global')
       const alone = `{global: ${global === undefined ? 'null' : printFlow(global)}, route: {receiver: default}, receivers: [{name: default}]}`
       const { problems } = parseAlertmanagerConfig(withSections(alone, sections), '', options.matcherMode)
@@ -64,8 +66,8 @@ const configOptions = (flags: AlertmanagerFlags) => ({
 })
 
 /**
- * Adds the sections of the resources to a configuration file. Their routes come first, and pass alerts on to those of
- * the file.
+ * Adds the sections of the resources to the text of a configuration file. The resources' routes come first, and pass
+ * alerts on to the file's routes.
  */
 export function withSections(text: string, sections: readonly AlertmanagerSections[]): string {
   if (sections.length === 0) return text

@@ -1,4 +1,5 @@
-// Hands out the ports through which an Alertmanager reaches the outside.
+// Creates all adapters through which an Alertmanager uses the disk and the network. They are made in one place, so
+// that a trial (`promhive try`) can restrict them.
 import type { Receiver } from '../../alerting/alertmanager/notification.ts'
 import { alertmanagerVersion } from '../../alerting/alertmanager/version.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'

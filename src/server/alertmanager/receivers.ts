@@ -15,13 +15,13 @@ import type { Receiver } from '../../alerting/alertmanager/notification.ts'
 export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
   Readonly<{
     templateFiles: ConfigFiles
-    /** Where saved receivers may connect. Default: nowhere. */
+    /** Where receivers that were saved by API may connect. Default: nowhere. */
     destinations?: Destinations
     /** The time zone that templates use for local times. */
     localZone: TimeZone
     /** Without a slash at the end. */
     externalUrl: string
-    /** Replaces each integration, in a trial. */
+    /** Set by `promhive try`: replaces each integration with one that notifies nobody. */
     standIn?: ((receiver: Receiver) => Receiver) | undefined
   }>
 

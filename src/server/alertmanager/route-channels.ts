@@ -1,4 +1,5 @@
-// Responds on the Bus to requests for the route actors of a node's embedded Alertmanager.
+// Handles two requests on the bus for a node's embedded Alertmanager: listing its routes with their alert groups, and
+// flushing a group now.
 import type { ControlPlane } from '../../../actors/runtime/control.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import type { RouteStatus } from '../../../protocols/bus/status.ts'
@@ -7,7 +8,10 @@ import type { Route } from '../../alerting/alertmanager/routing/route.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 
-/** @param alertmanager null if the node has none. @param node its name in the hive. */
+/**
+ * @param alertmanager null if the node has none.
+ * @param node the node's name in the hive.
+ */
 export function handleRouteChannels(
   control: ControlPlane,
   alertmanager: Alertmanager | null,
@@ -31,7 +35,7 @@ export function handleRouteChannels(
   control.handle(channels.flushGroup, async (key) => {
     const found = groups().filter((group) => group.key === key)
     const flushed = alertmanager?.flushNow(key)
-    // The other peers wait for their turn, which may take longer than the request allows
+    // Only the first peer notifies at once. The others wait for their turn, which may outlast the request's timeout
     if (alertmanager?.peer.position() === 0) await flushed
     return found.map((group) => statusOf(group.route, group.size === 0 ? [] : [group]))
   })

@@ -1,6 +1,6 @@
 // `promhive alertmanager` on a machine: files, sockets, the configuration file, and an orderly shutdown.
-// `promhive serve` embeds the same class, and is then called its host. AlertmanagerConfigs are Kubernetes resources
-// whose routes and receivers are added to the file's.
+// `promhive serve` embeds the same class; that server is called the "host" below. AlertmanagerConfigs are Kubernetes
+// resources whose routes and receivers are added to those of the configuration file.
 //
 //   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts (notifications wait until the cluster has settled) ─▶ listens
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
@@ -64,7 +64,10 @@ import { alertmanagerOutside, type AlertmanagerTrial } from './outside.ts'
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
 const autoReloadIntervalMsMin = 1_000
-/** How long files must stay the same. Half a file can be valid, with a receiver that sends nothing. */
+/**
+ * How long changed files must stay the same before they are reloaded automatically. A half-written file can be valid,
+ * with a receiver that sends nothing.
+ */
 const unchangedMsMin = 500
 
 const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
@@ -81,7 +84,7 @@ export type Host = Readonly<{
   /** The saved configurations, and where their receivers may connect. */
   store: DocumentStore
   destinations: Destinations
-  /** Whether shared routes also group by tenant. */
+  /** Whether routes that all tenants share also group alerts by the tenant label. */
   separatesGroups: boolean
   /** Null if the server is alone. */
   hive: GossipHive | null
@@ -149,7 +152,7 @@ export class AlertmanagerServer {
     this.#reloadMetrics = reloadMetrics(this.#metrics)
     this.#fileConfig = this.#files.loadFirst(() => {
       const config = this.#loadFile()
-      // The start would find a wrong template only when it is too late to use the copy
+      // Check the templates now. `start` would find an invalid one only when it is too late to use the fallback copy
       if (settings.flags['config.fallback-path'] !== '') loadTemplates(config, this.#files, this.#clock)
       return config
     })
@@ -220,7 +223,8 @@ export class AlertmanagerServer {
       reportLastStall(this.#settings.dataDirectory, { disk, clock, notices: this.#notices, logger })
     const usesCopy = this.#files.usesCopy()
     await this.#finishApplying(config)
-    // After a start with the copy, the reload fails, which shows the problem in the log, on pages and in metrics
+    // After a start with the fallback copy, this reload of the real files is expected to fail. The failure shows the
+    // problem in the log, on pages and in metrics
     if (usesCopy || this.#hasUnappliedConfigs) await this.reload().catch(() => {})
     if (flags['config.auto-reload']) this.#stopAutoReload = this.#reloadOnChanges(fingerprint)
 
@@ -357,7 +361,7 @@ export class AlertmanagerServer {
       this.#reloadMetrics.successful.set(0)
       if (this.#open !== null) this.#notices.add(reloadFailed, reloadProblems(thrown), manualTopics.reloadFailed)
       this.#logger.error({ file, err: messageOf(thrown) }, 'Loading configuration file failed')
-      // The time zones have been read again all the same
+      // The time zones were reloaded before the failure, and the schedules of silences depend on them
       await this.#open?.schedules.replan()
       throw thrown
     }
@@ -369,7 +373,7 @@ export class AlertmanagerServer {
     await this.#open?.schedules.replan()
   }
 
-  /** For the rules of the server that contains this Alertmanager. Null before the start. */
+  /** The interface through which the host's rules deliver alerts. Null before the start. */
   get own(): OpenAlertmanager['own'] {
     const own = this.#open?.own ?? null
     return (
@@ -389,7 +393,7 @@ export class AlertmanagerServer {
     }
   }
 
-  /** The handler for `‹right› ‹method› ‹path›`, for the server that contains this Alertmanager. */
+  /** Looks up an API handler that the host serves on its own port. @param key `‹right› ‹method› ‹path›` */
   handler(key: string): Handler | null {
     return this.#hostHandlers.get(key) ?? null
   }

@@ -1,6 +1,7 @@
-// Runs the checks for blind spots (src/alerting/blind-spots/) on the parts of a server.
+// Runs the checks for blind spots (src/alerting/blind-spots/) on a timer. A blind spot is a failure of the monitoring
+// itself, such as a sender that has stopped, a job without targets, or a rule that can no longer fire.
 //
-// All times derive from the lookback of queries, which says how long a user accepts a sample as current. With its
+// The intervals derive from --query.lookback-delta, which says how long a user accepts a sample as current. With its
 // default of five minutes, the checks that read only memory run every 15 s, and those that read samples every minute.
 import type { RuleManager } from '../../../actors/rule-group/manager.ts'
 import type { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
@@ -46,9 +47,10 @@ const ticksPerRead = 4
 const graceLookbacks = 2
 /** After a start, the resources of Kubernetes and the reports of other nodes take a while to arrive. */
 const settlingMs = 60_000
-/** A tick that is later than this follows a freeze, or a step of the clock. */
+/** If a tick is late by more than this, the process was frozen or the wall clock has jumped. */
 const lateMsMax = 30_000
 const sweepEveryMs = 3_600_000
+/** In a hive, only the node that is assigned this task checks the senders. */
 const sendersTask = taskItem('blind-spots')
 
 export class BlindSpotChecks {
@@ -66,9 +68,9 @@ export class BlindSpotChecks {
   // The next three times are on the monotonic clock.
   #startedMs = 0
   #sweptMs = 0
-  /** When this node last could not see everything. */
+  /** The last time that this node may have missed data, as during its start, a freeze or a partition. */
   #disturbedMs = 0
-  /** The checks that are still reading. A slow one is skipped, and does not delay the others. */
+  /** The checks that are still reading samples. A slow check skips its next turns, and does not delay the others. */
   readonly #reading = new Set<SilentSenders | DeadRules>()
   #hasWarnedOfLimit = false
 
@@ -174,7 +176,7 @@ export class BlindSpotChecks {
     }
   }
 
-  /** A record is left to the node that has observed its subject, while that node is alive. */
+  /** Whether this node may remove a record. While the node that observed the subject is alive, only that node may. */
   #isResponsibleFor({ node }: SubjectRecord): boolean {
     const membership = this.#context.ports.hive?.membership
     if (membership === undefined || node === null || node === membership.number) return true

@@ -25,7 +25,7 @@ export class BlindSpots implements BlindSpotsBackend {
   readonly store: BlindSpotStore
   readonly #loaded: RoleContext['loaded']
   readonly #logger: Logger
-  /** These two cache what is derived from a configuration. */
+  // Caches of values that are derived from the loaded configuration, keyed by the part that they are derived from
   readonly #exemptions = new WeakMap<readonly (readonly Matcher[])[], Scope[]>()
   readonly #alerts = new WeakMap<readonly RuleGroup[], ExistingAlerts>()
 
@@ -48,7 +48,7 @@ export class BlindSpots implements BlindSpotsBackend {
   list(scope: Scope | null): BlindSpotList {
     const visible = this.#visible(scope)
     const shown = withinLimit(visible)
-    // The metric belongs to the operator, so a tenant's rule could not read it
+    // An alerting rule is suggested only to the operator (no scope), because a tenant's rule could not read the metric
     const lacksAlert = scope === null && this.#existingAlerts().list === undefined
     return {
       data: shown.map(entryOf),
@@ -90,8 +90,9 @@ export class BlindSpots implements BlindSpotsBackend {
 }
 
 /**
- * A sender has the labels of its series. Other entries belong to the operator unless they have all labels of the scope,
- * because a scope such as {env!="secret"} would otherwise include them.
+ * Whether a tenant with this scope may see the entry. The entry for a single sender has the labels of its series, so
+ * matching the scope is enough. Any other entry must also have every label that the scope names. Otherwise a scope such
+ * as {env!="secret"} would include the operator's entries.
  */
 function isWithin(scope: Scope, { kind, labels }: Subject): boolean {
   const hasAllLabels = scope.matchers.every(({ name }) => labelValue(labels, name) !== '')

@@ -1,7 +1,7 @@
 // Tells the check for empty jobs which jobs have targets.
 //
-// The jobs that read the files of `promhive add` are watched file by file. Each file names its own job, and
-// `promhive remove` deletes it on purpose, whereas a file that exists without targets has lost them.
+// A job that reads the target files of `promhive add` is watched file by file, because each file sets its own `job`
+// label. A missing file is no fault, since `promhive remove` deletes files. A file that exists without targets is one.
 import type { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import type { ScrapeJobs } from '../../alerting/blind-spots/empty-jobs.ts'
 import { targetDirectories } from '../../config/init-layout.ts'

@@ -1,5 +1,5 @@
-// Keeps the records of blind spots in a file, and on every node of a hive. They travel with the records of rules
-// (rule-store.ts). Release 0.9 ignores both the file and this part of the messages.
+// Stores the records of blind spots in a file, and replicates them to every node of a hive. They are sent in the same
+// messages as the records of rules (../rule-store.ts). Release 0.9 ignores both the file and this part of the messages.
 import type { SharedState } from '../../../cluster/shared-state/state.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeBlindSpotRecord, encodeBlindSpotRecord } from '../../../protocols/bus/blind-spot-records.ts'
@@ -14,6 +14,7 @@ export type BlindSpotStoreDependencies = Pick<RecordsDependencies, 'node' | 'isE
   Readonly<{ clock: Clock; disk: Disk; logger: Logger; dataDirectory: string }>
 
 export class BlindSpotStore implements SharedState {
+  /** Names this state in messages between nodes. */
   readonly key = 'bli'
   broadcast: (data: Uint8Array) => void = () => {}
   readonly records: BlindSpotRecords
@@ -62,7 +63,7 @@ export class BlindSpotStore implements SharedState {
   }
 
   #append(bytes: Uint8Array): void {
-    // Receivers may still open series while the server stops
+    // Incoming remote write and OTLP can still cause changes while the server stops
     if (!this.#isClosed) this.#written = this.#open().append(bytes)
   }
 

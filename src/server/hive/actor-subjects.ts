@@ -1,5 +1,5 @@
-// The status of targets, rule groups and alert routes, and orders to them, for other programs on NATS
-// (docs/reference/nats-subjects.md).
+// An API on NATS for other programs (docs/reference/nats-subjects.md). It returns the status of targets, rule groups
+// and alert routes, and takes commands for them ("orders"), such as to scrape now or to pause.
 //
 //   program ── JSON on api.‹name› ──▶ any node ── Bus ──▶ the actors on all nodes
 //

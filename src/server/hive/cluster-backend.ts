@@ -1,4 +1,5 @@
-// Connects the API of a hive to this node's membership, and to the status in src/replication/status/.
+// The backend of the HTTP routes that show and manage a hive. It delegates to this node's membership, and to the
+// functions in src/replication/status/.
 import { findNode } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { ClusterBackend } from '../../web/api/prometheus/cluster-routes.ts'

@@ -29,17 +29,17 @@ export type JoinOptions = Readonly<{
   flags: ServeFlags
   dataDirectory: string
   routePrefix: string
-  /** The parts with which a hive runs NATS itself; null with --cluster.nats. */
+  /** Set if the hive runs its own NATS servers; null with external ones (--cluster.nats). */
   managed: ManagedNode | null
-  /** Null if it could not be determined. The node then keeps its previous zone. */
+  /** The node's availability zone; '' for none. Null if it is unknown, in which case the previous zone is kept. */
   zone: string | null
   /** Returns the SHA-256 of this node's current certificate; null for plain HTTP. */
   certificate: (() => string) | null
   /** The node's memory for series. */
   headBytes: number
   /**
-   * The number of shards that an existing data directory has, or is prepared for. It becomes the hive's if this node
-   * founds it. Null for a new directory.
+   * The number of shards that an existing data directory has, or is prepared for. If this node founds the hive, the
+   * hive gets that many shards. Null for a new directory.
    */
   shards: number | null
   /** Moves existing samples aside, so that the node can join an existing hive; null if there are none. */

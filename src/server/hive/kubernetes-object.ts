@@ -21,7 +21,10 @@ type KubernetesObject = Readonly<{
 
 const timeoutMs = 10_000
 
-/** Throws if the object cannot be read. @param path a function if it depends on the pod's namespace. */
+/**
+ * Throws if the object cannot be read.
+ * @param path the object's path in the API, or a function that builds the path from the pod's own namespace.
+ */
 export async function readObject(
   path: string | ((ownNamespace: string) => string),
   kubeconfigFile: string,

@@ -72,7 +72,7 @@ async function checkLog(shard: ShardId, status: LogStatus, deps: MemberStorageDe
   await status.refresh(shard)
   const row = membership.table.rows[shard]!
 
-  // `row.logs` lists the successors of a shard's first log
+  // `row.logs` is undefined until the shard's first log has been replaced by another
   const mayCreateLog = !membership.isPartitioned && isAlone(row, membership.number) && row.logs === undefined
   if (!mayCreateLog || (await log.isThere(shard))) return
   // If this node founds a hive with existing data, the log continues after its snapshots

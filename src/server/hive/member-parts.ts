@@ -67,8 +67,8 @@ export type MemberStorageDependencies = Readonly<{
 }>
 
 /**
- * What the node has before these parts start. That includes its handlers for some requests of other nodes: `obey` runs
- * an admin command, and `baseOf` and `sentOf` give the state of remote write to a node that takes it over.
+ * The objects that exist before `startMemberParts` runs. They include handlers for some requests of other nodes: `obey`
+ * runs an admin command, and `baseOf` and `sentOf` give the state of remote write to a node that takes it over.
  */
 export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' | 'baseOf' | 'sentOf'> &
   Readonly<{
@@ -192,7 +192,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     () => availability.stop(),
     () => refused.stop(),
     logDataLoss(deps),
-    // Leaves this node's work to others while it has spooled more samples than hints can show to the hive's rules
+    // Hands this node's work to other nodes while its spool has more samples than `hints` can make visible to rules
     checkBacklog({ ...deps, own }),
     // Offers this node's brought blocks to the other nodes
     distributeBroughtBlocks({ ...deps, give: (...args) => responder.give(...args) }),

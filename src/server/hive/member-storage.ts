@@ -366,7 +366,7 @@ export class MemberStorage implements HivePart {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
     const offsets = await Promise.all(shards.map(offsetOf))
-    // `isLookedUp` makes the replicas first fetch the ends of their logs from NATS, and reach these too.
+    // `isLookedUp` makes the replicas first fetch the end offsets of their logs from NATS, and catch up to them too.
     // `isLastAttempt` makes them wait longer. The operation does not matter: `lacking` is one that reads no samples
     const readOptions = { shards, total: totalOf(table), offsets, isLookedUp: true, isLastAttempt: true }
     await this.#parts!.responder.respond(operationRequest(operations.lacking, null, readOptions), new Cancel())
@@ -398,7 +398,7 @@ export class MemberStorage implements HivePart {
     return collectedBlocks({ ...this.#deps, peers: this.#peers, own: this.#parts!.responder })
   }
 
-  /** For the embedded Alertmanager, which works while the storage is still opening. */
+  /** The embedded Alertmanager's link to other nodes. It is usable while the storage is still opening. */
   get gossip(): GossipHive {
     return this.#gossipOf('gossip')
   }

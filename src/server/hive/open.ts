@@ -32,7 +32,7 @@ import type { SetupWarnings } from '../../replication/setup/setup-warnings.ts'
 export type HiveNode = Readonly<{
   hive: Hive
   storage: MemberStorage
-  /** The parts with which a hive runs NATS itself; null with --cluster.nats. */
+  /** Set if the hive runs its own NATS servers; null with external ones (--cluster.nats). */
   managed: ManagedNode | null
   /** The hive's part of the API. @param request asks all nodes. */
   backend: (request: BackendDependencies['request'], setupWarnings: () => SetupWarnings | null) => ClusterBackend

@@ -1,5 +1,5 @@
-// The HTTP route between the nodes of a hive. The web configuration's users do not apply to it, so it checks the hive's
-// secret first.
+// The HTTP route for requests between the nodes of a hive. The logins of --web.config.file do not apply to it, so it
+// checks the hive's secret instead.
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import {

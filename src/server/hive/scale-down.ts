@@ -1,5 +1,6 @@
-// Determines whether a pod of a StatefulSet ends for good, which its signal does not tell: a pod whose number is not
-// below `spec.replicas` was removed by scaling down. Then its node transfers all its data to others before it ends.
+// Determines whether a pod of a StatefulSet is being removed permanently, or only restarted. The termination signal is
+// the same in both cases. A pod whose number is not below `spec.replicas` was removed by scaling down, so its node must
+// transfer all its data to other nodes before it exits.
 import { messageOf } from '../../core/base/errors.ts'
 import { readObject, type PodDependencies } from './kubernetes-object.ts'
 

@@ -13,7 +13,7 @@ import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Storage } from '../storage/storage.ts'
 
-/** Sends the backlog, with the same deadline as at the end of a program. */
+/** Sends the backlog. Like a shutdown, it gives up after --storage.remote.flush-deadline. */
 export async function sendRest(
   { flags, dataDirectory }: Settings,
   { config }: Loaded,

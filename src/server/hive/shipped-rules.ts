@@ -1,5 +1,5 @@
-// The path of the alerts about a hive. This module is three folders deep, like the bundle that it becomes a part of, so
-// the relative path is right in both.
+// The path of the rule file with Promhive's own alerts about a hive. Both this source file and the built bundle that
+// contains it are three folders deep, so the same relative path works for both.
 import { fileURLToPath } from 'node:url'
 
 export const hiveRulesFile = fileURLToPath(new URL('../../../examples/hive-rules.yml', import.meta.url))

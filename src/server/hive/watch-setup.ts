@@ -18,8 +18,8 @@ export async function watchSetup(
 ): Promise<{ warnings: SetupWarnings; receivers: ReceiverCheck }> {
   const { settings, alertmanager, disk } = deps
 
-  // The routes to test: to Alertmanagers, to receivers of notifications, and to those remote storages for which each
-  // machine needs something of its own
+  // The network routes to test: to Alertmanagers, to receivers of notifications, and to the remote storages whose
+  // reachability depends on the machine, because they use a loopback address or a proxy from the environment
   const routes = () => {
     const { remoteWrite, remoteRead } = deps.config()
     const storages = [...remoteWrite, ...remoteRead].filter(

@@ -25,7 +25,7 @@ export type IncidentDependencies = Readonly<{
   settings: Settings
   loaded: () => Loaded
   incidents: Incidents
-  /** Another server evaluates the rules, so that nothing is recorded here. */
+  /** True if another server evaluates the rules. Nothing is recorded here then, so all incidents come from ALERTS. */
   hasOnlySamples?: boolean
   state: LifeBackend['state']
   storage: () => Storage

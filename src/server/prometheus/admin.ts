@@ -165,7 +165,7 @@ export class Admin implements AdminBackend {
     return { name, warnings }
   }
 
-  /** @param allowsGaps whether the client checks `gaps`. Older ones would take any backup for a complete one. */
+  /** @param allowsGaps whether the client checks `gaps`. Older clients assume that every backup is complete. */
   async startBackup(allowsGaps: boolean): ReturnType<AdminBackend['startBackup']> {
     const name = this.#newName()
     const origin = await originOf(this.#deps, this.#deps.holders)
@@ -313,7 +313,8 @@ export class Admin implements AdminBackend {
         await takeSlices(copyIncidents(this.#deps, temporaryPath, folders), this.#deps.clock)
       }
 
-      // The client marks a backup, once it has the parts of all nodes
+      // A snapshot with blocks in the dense format is marked as such. For a backup, the client does that once it has
+      // the parts of all nodes
       const needsMark = !isBackup && hasDenseBlocks(disk, temporaryPath)
       if (needsMark) markDense(disk, temporaryPath)
 

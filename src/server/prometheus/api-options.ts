@@ -1,3 +1,4 @@
+// Translates the server's flags into the options of its HTTP API.
 import type { ApiOptions } from '../../web/api/prometheus/options.ts'
 import type { Random } from '../../core/ports/random.ts'
 import { webFiles } from '../../config/node/web-files.ts'

@@ -151,7 +151,8 @@ function cardinalityBackend(
     const { MetricUseReports } = await import('./metric-use-backend.ts')
     return new MetricUseReports({
       recorder: deps.useRecorder(),
-      // A shard without a live replica must not fail the report, and the recorder already warns of its nodes
+      // `Gaps` keeps a shard without a live replica from failing the report. The recorder already warns of the nodes
+      // that are down
       workerReads: (metrics, signal) =>
         deps.storage().holders.requestAll(operations.queriedMetrics, metrics, signal, new Gaps({ startMs: -Infinity })),
       queryable: deps.queries().queryable,

@@ -1,4 +1,5 @@
-// Counts the series of all heads by metric and label, for /api/v1/status/tsdb and the cardinality page.
+// Counts series by metric and label, for /api/v1/status/tsdb and the cardinality page. The counts come from the heads
+// (the in-memory series) of all shards, and are merged here.
 import type { Grown, GrowthData } from '../../../protocols/http/cardinality-responses.ts'
 import type { CardinalityQuery } from '../../web/api/prometheus/usage/cardinality-routes.ts'
 import { maxTimeMs, minTimeMs } from '../../web/api/prometheus/parameters.ts'
@@ -29,9 +30,10 @@ export async function tsdbStatus(
   ])
   const { labelPairs, series, ...lists } = selected
   const isWhole = selection.matchers.length === 0
-  // The statistics are those of all series, whatever the selectors are
+  // The response's totals cover all series, even if the request has selectors
   const whole = async () =>
     isWhole ? selected : cardinalityOfAll(counter(source, { matchers: [], focusLabel: '' }, signal), 1)
+  // A tenant gets no totals of the heads, because they include the series of others
   if (totals === null)
     return {
       numSeries: (await whole()).series,
@@ -44,7 +46,7 @@ export async function tsdbStatus(
     }
   return {
     numSeries: totals.series,
-    // Several heads share pairs, which must count once
+    // The same label pair can occur in several heads and must count once, so the merged count is preferred
     numLabelPairs: (labelPairs === null ? null : (await whole()).labelPairs) ?? totals.labelPairs,
     chunkCount: totals.chunks,
     minTimeMs: Number.isFinite(totals.minTimeMs) ? totals.minTimeMs : maxTimeMs,
@@ -55,9 +57,10 @@ export async function tsdbStatus(
 }
 
 /**
- * @param fromMs series created since then are new.
- * @param settlingMs how long a new server needs to scrape every target once. What it finds in this time was there
- * before, and is not new.
+ * Reports which metrics and labels have gained the most series.
+ * @param fromMs series that were created since this time count as new.
+ * @param settlingMs how long a new server needs to scrape every target once. Series that it finds in this time existed
+ * before, and do not count as new.
  */
 export async function seriesGrowth(
   all: Queryable,
@@ -91,6 +94,8 @@ export async function seriesGrowth(
       value: Math.max(value, present.get(name) ?? 0),
     }))
   }
+
+  // The likely cause: the metric with the most new series, its largest job, and its label with the most new values
   const metric = added.seriesCountByMetricName[0]?.name
   let cause: GrowthData['cause'] = null
   if (metric !== undefined) {
@@ -109,7 +114,7 @@ export async function seriesGrowth(
     }
   }
   return {
-    // The oldest sample may be another tenant's
+    // A tenant gets `fromMs`, because `sinceMs` derives from the oldest sample, which may be another tenant's
     sinceMs: scope === undefined ? sinceMs : fromMs,
     addedSeries: added.series,
     seriesByMetricName: grown('seriesCountByMetricName'),
@@ -127,6 +132,6 @@ function counter(
 ): Parameters<typeof cardinalityOfAll>[0] {
   const count = (request: CardinalityRequest): Promise<HeadCardinality[]> =>
     source.cardinality({ ...request, scope }, new Read(signal))
-  // Each round needs the memory only until the next one begins
+  // A count takes several rounds of requests. Each round needs its reserved memory only until the next one begins
   return (request) => reservationOf(signal)?.handOver(() => count(request)) ?? count(request)
 }

@@ -1,6 +1,6 @@
 // Reads configuration files and resolves globs on the disk, for src/config.
-// A glob is tried in two dialects, that of Go's filepath.Glob and that of shells; the second one only if the first
-// finds nothing.
+// A glob is tried in two dialects: that of Go's filepath.Glob and that of shells. The pattern's syntax decides which
+// comes first, and the other is tried only if the first finds nothing.
 import { globSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, normalize, resolve, sep } from 'node:path'
 import type { ConfigSource } from '../../config/config-files.ts'
@@ -81,7 +81,10 @@ function asInShells(pattern: string, onError: OnError): string[] {
   return globSync(pattern).sort()
 }
 
-/** Returns a pattern for each alternative in braces. Only these can be split at slashes: think of `{a/b,c}`. */
+/**
+ * Returns a pattern for each alternative in braces. A pattern must be expanded before it is split at slashes, because
+ * braces can contain them, as in `{a/b,c}`.
+ */
 function expandBraces(pattern: string): string[] {
   const braces = pattern.matchAll(innerBraces).find(([text]) => text.includes(','))
   if (braces === undefined) return [pattern]

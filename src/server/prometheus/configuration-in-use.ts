@@ -1,9 +1,11 @@
-// The configuration that a server works with: the one of its files, with what resources on Kubernetes and saved rule
-// groups add. It is given to the parts of the server at the start and after each change, one change after the other.
+// Holds the configuration that a server works with: its files, plus the jobs and rules of Kubernetes resources
+// ("monitors"), plus the rule groups that users have saved. It is applied to the parts of the server at the start and
+// after each change. Changes are queued, so only one is applied at a time.
 //
 //   waiting ──begin──▶ inUse ──end──▶ ended        Reloads wait until `begin`, and are refused after `end`.
 //
-// Files are read in slices, and nothing changes until all are valid. `end` abandons a reload that has not come so far.
+// A reload reads the files in time slices, so that it does not block the main thread. Nothing changes until all files
+// have proved valid. `end` abandons a reload that has not reached that point.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -18,17 +20,17 @@ import { reloadProblems } from '../reload-problems.ts'
 import { haveFilesChanged, type Loaded } from './configuration.ts'
 import type { FollowedMonitors } from './monitors.ts'
 
-/** `effective`: the configuration of the files, with all additions. */
+/** `files` is the configuration as read from the disk. `effective` also has the resources and saved rule groups. */
 export type Configuration = Readonly<{ files: Loaded; effective: Loaded }>
 
 export type ConfigurationDependencies = Readonly<{
-  /** What the server was started with. */
+  /** The configuration that was read from the files at the start. */
   loaded: Loaded
   /** Reads the files again. @throws PromhiveError CONFIG_INVALID */
   read: (before: Loaded) => Steps<Loaded>
   /**
    * Gives a configuration to every part of the server.
-   * @param before the one in use until now; at the start it is the same.
+   * @param before the files that were in use until now. At the start, this is the same object as `now.files`.
    */
   apply: (now: Configuration, before: Loaded) => Promise<void>
   /** Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed. */
@@ -46,11 +48,11 @@ export class ConfigurationInUse {
   readonly #deps: ConfigurationDependencies
   #state: 'waiting' | 'inUse' | 'ended' = 'waiting'
   readonly #begun = Promise.withResolvers<void>()
-  /** Resolves when the last change so far has ended. */
+  /** The tail of the queue: resolves when all changes that were queued so far have finished. */
   #changes: Promise<void> = this.#begun.promise
   readonly #reading: SliceQueue
   #now: Configuration
-  /** A refresh that has not begun yet, and so covers further changes too. */
+  /** A queued refresh that has not begun yet. Further calls of `refresh` share it, since it will see their changes. */
   #nextRefresh: Promise<void> | null = null
   #monitors: FollowedMonitors | null = null
   /** When a configuration was last applied; 0: never. */
@@ -88,6 +90,7 @@ export class ConfigurationInUse {
     return this.#state === 'ended'
   }
 
+  /** Whether the last attempt to load the files has succeeded. */
   get isReloaded(): boolean {
     return this.#reloadSuccessful.value === 1
   }
@@ -115,7 +118,7 @@ export class ConfigurationInUse {
     this.#monitors?.stop()
   }
 
-  /** @param open opens what watches the resources. It is given the function to call when they have changed. */
+  /** @param open starts to watch the Kubernetes resources. It must call `onChange` when they have changed. */
   followMonitors(open: (loaded: Loaded, onChange: () => Promise<void>) => FollowedMonitors): void {
     this.#monitors = open(this.#now.files, () => this.refresh())
   }
@@ -129,7 +132,7 @@ export class ConfigurationInUse {
         this.#now = await this.#completed(this.#now.files)
         await this.#deps.follow(this.effective)
       } catch (thrown) {
-        // What was saved takes effect at the next start
+        // A failure during the shutdown is ignored: the saved change takes effect at the next start
         if (!this.#hasEnded) throw thrown
       }
     }))
@@ -144,12 +147,12 @@ export class ConfigurationInUse {
 
   /**
    * Returns a function that reloads if the files differ from the configuration in use.
-   * A failure is logged and retried at each call, as in Prometheus: its cause may be in a file that this configuration
-   * does not list.
+   * After a failed reload, every call reloads again, as in Prometheus. The cause may be in a file that the
+   * configuration in use does not list, so its repair would not be noticed as a change.
    */
   reloaderOfChanges(): () => Promise<void> {
     return async () => {
-      // Files that a running reload has read are not a change
+      // Wait for a running reload, so that the files which it is about to apply do not count as changed
       await this.#changes
       if (this.isReloaded && !(await this.#reading.run(haveFilesChanged(this.#now.files)).catch(() => false))) return
       this.#deps.logger.info({}, 'Configuration file change detected, reloading the configuration.')

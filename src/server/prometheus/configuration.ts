@@ -37,7 +37,8 @@ export type LoadSettings = Readonly<{
   /** --storage.retention.file. Default: none. */
   retentionFile?: string
   /**
-   * Set if the user has no configuration, so that `configFile` is the bundled example: where it scrapes this server.
+   * Set if the user has no configuration, in which case `configFile` is the bundled example. The fields say where the
+   * example scrapes this server.
    */
   example?: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether sections that agents do not use are refused. */
@@ -183,7 +184,7 @@ function loadRetention(path: string, config: PrometheusConfig, files: ConfigFile
   return { ...rules, file: path, warnings }
 }
 
-/** Warnings of files that `rule_files` misses only because YAML has two extensions. */
+/** Warns of files that a pattern in `rule_files` misses only because of `.yaml` instead of `.yml`, or vice versa. */
 function missedRuleFiles(config: PrometheusConfig, read: readonly string[], { glob }: ConfigFiles): string[] {
   const known = new Set([...config.files, ...read])
   return config.ruleFiles
@@ -238,8 +239,8 @@ export function* haveFilesChanged({ config, checksums }: Loaded): Steps<boolean>
 }
 
 /**
- * Covers contents and relative paths. Nodes of different releases compare the result, so the calculation must not
- * change.
+ * One checksum over the contents and the relative paths of the files. Nodes of different releases compare the result,
+ * so the calculation must not change.
  */
 function* combinedChecksum(paths: readonly string[], configFile: string, files: ConfigFiles): Steps<number> {
   const folder = dirname(resolve(configFile))

@@ -15,16 +15,17 @@ export type ControlDependencies = Readonly<{
   clock: Clock
   loaded: () => Loaded
   metadata: WrittenMetadata
-  /** Whether other nodes are asked for the metadata that was written to them. */
+  /** Whether other nodes can be asked for the metadata that they have received by remote write and OTLP. */
   isMetadataShared: () => boolean
   /** Whether all nodes can send counts of their targets, and metadata by job. */
   allCountTargets: () => boolean
-  /** Asks the control plane; in a hive, that of all nodes. Adds to `warnings` if the response is incomplete. */
+  /** Sends a request to this node's actors, or in a hive to all nodes. Adds to `warnings` if some do not respond. */
   request: <Q, A>(channel: Channel<Q, A>, request: Q, warnings?: Set<string>) => Promise<A>
 }>
 
 export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
-  // Grafana expects the namespace of a saved group as its file. Tenants see their own groups so too (scoped-backend.ts)
+  // For a group that was saved by API, Grafana expects the namespace in the field `file`. This handles the groups
+  // without a tenant, and scoped-backend.ts does the same for a tenant's own. `fileOf` is the reverse mapping
   const shownFile = ({ saved, file }: Pick<RuleGroup, 'saved' | 'file'>): string =>
     saved?.tenant === '' ? saved.namespace : file
   const fileOf = ({ name, file }: RuleGroupAddress): string =>
@@ -48,7 +49,7 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
   }
 }
 
-/** Counts the groups of each name, because their paths may differ between nodes. */
+/** Whether a configured group is not running. Compares counts by name, because file paths may differ between nodes. */
 function lacksGroups(running: readonly Pick<RuleGroup, 'name'>[], configured: readonly RuleGroup[]): boolean {
   const found = Map.groupBy(running, ({ name }) => name)
   return Map.groupBy(configured, ({ name }) => name)
@@ -70,7 +71,8 @@ export function targetsBackend({
   isMetadataShared,
 }: ControlDependencies): TargetsBackend {
   return {
-    // Selects again, because limits hold for all nodes together, and a node may ignore the selection
+    // The selection is applied again to the merged responses: its limits hold for all nodes together, and a node may
+    // have ignored it
     active: async (selection = {}, warnings) =>
       selectTargets(await request(channels.activeTargets, selection, warnings), selection),
     counts: async (filter, warnings) =>
@@ -107,7 +109,8 @@ export function targetsBackend({
 /** Parses only one job of a printed configuration, which may have thousands. */
 function printedJob(yaml: string, name: string): unknown {
   const head = printYaml([new DumpMap([['job_name', name]])])
-  // A long name continues on lines with more indentation
+  // A long name is wrapped onto lines with more indentation. The second test rules out a job whose name only begins
+  // like this one
   const item = yaml.split(/\n(?=\S)/).find((lines) => lines.startsWith(head) && lines[head.length + 2] !== ' ')
   return item === undefined ? undefined : (parse(`${item}\n`) as unknown[])[0]
 }

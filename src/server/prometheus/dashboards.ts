@@ -1,4 +1,5 @@
-// The dashboards of this node. Their code is loaded with the first request for them.
+// The backend of the routes that list and read dashboards. They come from tenants' documents, the data directory,
+// --web.dashboards, Kubernetes ConfigMaps, and Promhive itself. Most of the code is loaded on first use.
 import { resolve } from 'node:path'
 import type { DashboardEditing } from '../../web/api/prometheus/dashboards/edit-routes.ts'
 import type { DashboardsBackend, DashboardSource } from '../../web/api/prometheus/dashboards/read-routes.ts'
@@ -35,6 +36,7 @@ export type DashboardDependencies = DashboardSource &
     scrapeIntervalMs: () => number
   }>
 
+/** The delay before the files of --web.dashboards are read in advance. It repeats until the server is ready. */
 const readAfterMs = 10_000
 
 export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pick<DashboardLibrary, 'showing'> {
@@ -72,6 +74,8 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
     else clock.after(readAfterMs, readAhead)
   }
   if (files !== null) clock.after(readAfterMs, readAhead)
+
+  // Returns a backend that reads series from `source`. With a scope, it shows only what that tenant may see
   const over = (source: DashboardSource, scope?: Scope): DashboardsBackend => {
     const viewer = {
       ...jobsOf(source, scope),

@@ -1,12 +1,12 @@
-// Frees the room of deleted series. A series counts for the limits while a receiver of any node has it open, and
-// receivers cannot match their caches against a selector. So shortly after a deletion, they release all series that
-// have not been sent since.
+// Makes deleted series stop counting against the series limits. A series counts for as long as a receiver of remote
+// write or OTLP, on any node, has it open in its cache. The receivers cannot search their caches with the deletion's
+// selector. So shortly after a deletion, they release every series for which no sample has arrived since.
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 
-/** Most live series are sent within this time. The others are only opened again. */
+/** Most live series get a sample within this time. Releasing the others is harmless: they are simply opened again. */
 const waitMs = 20_000
 
 export class DeletedSeries {
@@ -15,7 +15,7 @@ export class DeletedSeries {
   readonly #releaseIdle: (idleMs: number) => void
   readonly #unsubscribe: (() => void) | undefined
   #timer: Timer | null = null
-  /** Whether a deletion has followed the one that started the timer. */
+  /** Whether another deletion has happened while the timer was running, so that a further release must follow. */
   #hasNext = false
 
   /** @param bus null on a node that is alone. */
@@ -39,7 +39,7 @@ export class DeletedSeries {
 
   #releaseLater(): void {
     this.#hasNext = this.#timer !== null
-    // Caches keep their times in whole seconds
+    // One more second, because the caches store times in whole seconds
     this.#timer ??= this.#clock.after(waitMs + 1000, () => {
       this.#timer = null
       this.#releaseIdle(waitMs)

@@ -1,5 +1,5 @@
-// Explains why a query has an empty result, by giving `EmptyResult` access to the storage. The queries that this takes
-// have the limits and the tenant's scope of the client.
+// Explains why a query has an empty result. `EmptyResult` does the analysis, and this file gives it access to the
+// storage. The additional queries run with the client's limits and tenant scope.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import type { DiagnosisRequest } from '../../web/api/prometheus/rules/diagnosis-route.ts'
 import { decodeSeries } from '../../analysis/backtest/source.ts'

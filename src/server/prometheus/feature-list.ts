@@ -1,4 +1,4 @@
-// The content of /api/v1/features, except for features that the HTTP edge knows itself.
+// The content of /api/v1/features, except for the features that the HTTP layer (src/web/api) adds itself.
 import { discoveryKinds } from '../../ingest/discovery/open.ts'
 import { promqlFeatureFlags } from '../../promql/features.ts'
 import { prometheusFunctions } from '../../alerting/template/functions.ts'

@@ -1,4 +1,4 @@
-// Finds the jobs, metrics and labels from which the dashboards of jobs are generated.
+// Promhive generates a dashboard for each job. This file looks up the jobs, metrics and labels for that.
 import type { DashboardSource } from '../../web/api/prometheus/dashboards/read-routes.ts'
 import type { Jobs } from '../../web/dashboards/library.ts'
 import { statusValuesMax, type LabelValues } from '../../web/dashboards/own/job-metrics.ts'
@@ -13,7 +13,10 @@ const cachedMax = 2_000
 
 const equal = (name: string, value: string): Matcher => ({ name, kind: '=', value })
 
-/** Returns the jobs of a source, which must be restricted to `scope` if that is given. */
+/**
+ * Returns a function that makes the lookups for a source. All sources share one cache, whose keys include `scope`. So
+ * the caller must already have restricted `source` to that scope.
+ */
 export function jobSources(clock: Pick<Clock, 'monotonicMs'>): (source: DashboardSource, scope?: Scope) => Jobs {
   const cache = new Map<string, LabelValues>()
   let clearedMs = -Infinity
@@ -34,6 +37,7 @@ export function jobSources(clock: Pick<Clock, 'monotonicMs'>): (source: Dashboar
       const entries = (await metadata())
         .filter(({ target }) => labelValue(target, 'job') === job)
         .flatMap((one) => one.entries)
+      // The labels of `up` are those of the targets. Only other labels are specific to a metric
       const ofTargets = new Set(['job', 'instance', ...(await labelNames(seriesOf('up')))])
       const findLabels = async (name: string): Promise<LabelValues> => {
         const own = (await labelNames(seriesOf(name))).filter(

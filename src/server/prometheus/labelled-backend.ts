@@ -1,6 +1,6 @@
-// Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask
-// Thanos' querier for `cluster="eu"` go on as they are. Rules, federation and remote read see what is stored, as in
-// Prometheus.
+// Implements --query.external-labels: API clients see this server's external labels on its series, and can select by
+// them, although they are not stored. Dashboards that were written for Thanos' querier, with matchers such as
+// `cluster="eu"`, then work unchanged. Rules, federation and remote read see only the stored labels, as in Prometheus.
 import type { BucketParameters } from '../../web/api/prometheus/parameters.ts'
 import type { QueryBackend, QueryOptions } from '../../web/api/prometheus/query-routes.ts'
 import { labelPairs, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'
@@ -9,7 +9,7 @@ import { withDefaults, withoutExternalLabels } from '../../promql/external-label
 import type { QueryInput } from '../../storage/query/query-service.ts'
 import type { ListSelection, Queryable } from '../../storage/query/queryable.ts'
 
-/** `labels`: the external labels now; a reload may change them. */
+/** `labels` returns the current external labels, which a reload may change. */
 export type ExternalLabels = Readonly<{ labels: () => Labels; replicaLabels: readonly string[] }>
 type Request = Readonly<{ bucket?: BucketParameters }>
 
@@ -65,7 +65,7 @@ export function labelledLists(inner: Queryable, external: ExternalLabels): Query
       const own = labelValue(shown, name)
       if (own === '') return texts
       if (selection.matchers.length === 0) return [...texts, own]
-      // The external label stands for its absence, so some series must lack it
+      // The external value is shown only on series that lack the label, so list it only if such a series is selected
       const matchers = stored(selection).matchers.map((one): Matcher[] => [...one, { name, kind: '=', value: '' }])
       const lacking = await inner.labelTexts(null, { ...selection, matchers, limit: 1 }, read)
       return lacking.length === 0 ? texts : [...texts, own]

@@ -1,5 +1,5 @@
-// Says who uses a metric, and which metrics nobody does. Users delete data on this advice, so in doubt a metric counts
-// as used.
+// Reports which queries, rules and dashboards use a metric, and which metrics are unused. Users delete data on this
+// advice, so in doubt a metric counts as used. The "record" is the table in which `recorder` notes reads of metrics.
 import type { MetricUseRow } from '../../../protocols/bus/metric-use.ts'
 import type { MetricUseData, UnusedMetric, UnusedMetricsData } from '../../../protocols/http/cardinality-responses.ts'
 import type { RuleGroup, RuleOptions } from '../../alerting/rules/options.ts'
@@ -30,7 +30,7 @@ export type MetricUseDependencies = Readonly<{
   clock: Clock
   lookbackMs: number
   language: QueryLanguage
-  /** All that are configured, also those that are paused or run on another node. */
+  /** All configured rule groups, including those that are paused or run on another node. */
   ruleGroups: () => readonly Pick<RuleGroup, 'rules'>[]
   endpoints: () => readonly RemoteWriteOptions[]
   /** For each metric, the titles of the dashboards that show it. */
@@ -105,7 +105,8 @@ export class MetricUseReports {
       const names = namesOf(family).sort(compareText)
       const total = (field: 'series' | 'bytes'): number =>
         names.reduce((sum, name) => sum + (sizes?.get(name)?.[field] ?? 0), 0)
-      // There is nothing to save. A metric that still arrives may be on other nodes only
+      // Skip a metric that takes no space here and has not arrived for a day. One that still arrives is listed even
+      // without bytes, because other nodes may store it
       if (total('bytes') === 0 && family.rows.every(({ absentMs }) => absentMs > dayMs)) continue
       metrics.push({
         name: family.name,
@@ -123,7 +124,10 @@ export class MetricUseReports {
     return { data: { observedMs, observedMsMin, shortRetentionDays, metrics }, warnings: [...warnings, ...read.lacks] }
   }
 
-  /** The record lacks metrics that are only in blocks, such as backfilled ones. Returns when each was last read. */
+  /**
+   * Asks the storage workers when each metric was last read. This is for metrics that the record lacks because they are
+   * only in blocks, such as backfilled ones.
+   */
   async #unrecordedReads(metrics: readonly string[], signal: Cancellation): Promise<Map<string, number>> {
     const reports = metrics.length === 0 ? [] : await this.#deps.workerReads(metrics, signal)
     const reads = metrics.map((name, i) => [name, largest(reports.map(({ lastMs }) => lastMs[i]!))] as const)
@@ -132,7 +136,8 @@ export class MetricUseReports {
 
   /** The families of which no query, rule or dashboard reads any part. */
   async #unusedOf(rows: readonly MetricUseRow[], rulesReading: RuleReaders, read: Read): Promise<Family[]> {
-    // The offered rule would override a longer one, whose metrics may be read once a year
+    // Metrics with a long retention rule never count as unused. They may be read only once a year, and the short rule
+    // that is suggested for unused metrics would override the long one
     const kept = longRules(this.#deps.retentionRules()).map(({ matchers }) => matchers)
     const tests = await this.#nameTests(kept, read)
     const isKeptLonger = (metric: string): boolean => tests.some((selects) => selects(metric))
@@ -180,7 +185,10 @@ export class MetricUseReports {
     }
   }
 
-  /** For each selector, whether it selects a metric: by its name, or else by the labels of a stored series. */
+  /**
+   * Returns a function for each selector that tells whether it selects a metric. If the selector names metrics, only
+   * the name is tested. Otherwise the metric must have a stored series that matches.
+   */
   async #nameTests(selectors: readonly (readonly Matcher[])[], read: Read): Promise<((metric: string) => boolean)[]> {
     const storedNames = new Map<string, ReadonlySet<string>>()
     for (const matchers of selectors.filter((one) => !namesMetrics(one))) {
@@ -210,7 +218,7 @@ export class MetricUseReports {
       { matchers, startMs: endMs - lookbackMs, endMs, limit: 1, isCheck: true },
       read,
     )
-    // It may be in a shard that cannot be read
+    // If a shard cannot be read, the metric may be arriving there
     return found.some(({ labels }) => labels.length > 0) || read.lacks.length > 0
   }
 }
@@ -233,7 +241,10 @@ function templateSelectors(rule: RuleOptions): Matcher[][] {
   return Array.from(new Set(words), (word) => [equals(metricNameLabel, word)])
 }
 
-/** Three days let a user look on Monday at what happened on Friday. */
+/**
+ * The retention to suggest for unused metrics, in days; null if none is shorter than the general retention. Three days
+ * are preferred, so that a user can look on Monday at what happened on Friday.
+ */
 function shortDaysWithin(retentionMs: number | null): number | null {
   if (retentionMs === null) return null
   return [3, 1].find((days) => retentionMs === 0 || days * dayMs < retentionMs) ?? null

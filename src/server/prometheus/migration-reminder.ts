@@ -1,4 +1,4 @@
-// Reminds of `promhive migrate --finish`, on all pages and in the log.
+// Reminds the operator to run `promhive migrate --finish`, on all web pages and in the log.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { Notifications } from '../../web/api/prometheus/notifications.ts'
 import type { Logger } from '../../core/base/logger.ts'

@@ -1,4 +1,5 @@
-// Counts the targets of each resource of prometheus-operator. If there are none, finds the reason.
+// Counts the targets of each prometheus-operator resource, such as a ServiceMonitor. For a resource without targets,
+// it finds the reason: relabelling has dropped them, discovery fails, or discovery finds nothing.
 import type { MonitorStatus, MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import type { DroppedTarget, RelabelStep } from '../../../protocols/bus/status.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
@@ -9,8 +10,8 @@ import type { TargetsBackend } from '../../web/api/prometheus/target-routes.ts'
 type Source = Pick<TargetsBackend, 'counts' | 'dropped' | 'droppedCounts' | 'discoveryTroubles' | 'relabelSteps'>
 
 /**
- * Limits of dropped targets whose relabelling is analysed: for one scrape pool, and in total. The page asks every few
- * seconds.
+ * How many dropped targets have their relabelling analysed: for one scrape pool, and in total. The work must be small,
+ * because the page repeats its request every few seconds.
  */
 const analysedMax = { pool: 50, all: 2_000 }
 
@@ -83,7 +84,7 @@ async function whyDropped(found: number, some: readonly DroppedTarget[], source:
 /** Describes why a rule drops labels: `service_label_app is "db", not "web"`. */
 function inWords(rule: RelabelStep['rule'], labels: Labels): string {
   const sources = (rule['source_labels'] ?? []) as readonly string[]
-  // Rules also test whether the label exists. That source is not mentioned
+  // The generated rules also test whether the label exists (`_labelpresent_`). The message leaves that test out
   const named = sources.length > 1 ? sources.filter((name) => !name.includes('_labelpresent_')) : sources
   const values = new Map(labelPairs(labels))
   const value = named.map((name) => values.get(name) ?? '').join(String(rule['separator'] ?? ';'))

@@ -17,7 +17,7 @@ import { checkKeyPair } from '../../config/node/web-files.ts'
 export type FollowedMonitors = Pick<Monitors, 'status' | 'stop'> &
   Readonly<{
     addTo: (files: Loaded) => Loaded
-    /** The files have changed: jobs inherit from their `global` section. */
+    /** To be called after a reload, because the resources' jobs inherit from the `global` section of the files. */
     inherit: (files: Loaded) => void
   }>
 
@@ -58,7 +58,7 @@ export function followMonitors(
 
 const namespaceFile = '/var/run/secrets/kubernetes.io/serviceaccount/namespace'
 
-/** The name of the StatefulSet of this pod, which is the pod's name without its number. */
+/** The namespace and name of this pod's StatefulSet. The name is the pod's name without its number. */
 function ownWorkload({ disk, hostname }: Pick<MonitorPorts, 'disk' | 'hostname'>): MonitorPorts['workload'] {
   const namespace = disk.exists(namespaceFile) ? decodeText(disk.read(namespaceFile)).trim() : ''
   return { namespace: namespace || 'default', name: hostname.replace(/-\d+$/, '') || 'promhive' }

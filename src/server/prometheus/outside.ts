@@ -1,4 +1,5 @@
-// Hands out the ports through which a Prometheus server reaches the outside.
+// Creates the adapters through which a Prometheus server uses the disk, the network and other programs. They are made
+// in one place, so that a trial (`promhive try`) can restrict them.
 import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
 import type { Steps } from '../../core/base/steps.ts'
@@ -20,7 +21,7 @@ export type ServerTrial = Readonly<{
   confine: (ports: ServerOutside) => ServerOutside
   /** Loads the configuration. `before` is the one in use, if any. */
   read: (before: Loaded | null) => Steps<Loaded>
-  /** Also gets the jobs of Kubernetes resources, which `read` does not see. */
+  /** Removes the jobs that the trial skips. It also covers those of Kubernetes resources, which `read` does not see. */
   withoutSkippedJobs: (loaded: Loaded) => Loaded
   /** Adds the past samples of the Prometheus that the trial compares with. */
   withPast: (own: Queryable) => Queryable

@@ -1,4 +1,4 @@
-// Executes console templates, which are files on the disk.
+// Renders Prometheus' console templates (/consoles/…) from the files in --web.console.templates.
 import { readFileSync } from 'node:fs'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
@@ -25,7 +25,7 @@ export type ConsoleDependencies = Readonly<{
 
 export function consoles(deps: ConsoleDependencies): ConsolesBackend {
   return {
-    // the file may be added or removed while the server runs
+    // A getter, because index.html may be added or removed while the server runs. '' means that there is none
     get indexPath() {
       return ifUsable(() => pathExists(`${deps.templates}/index.html`)) === true ? '/consoles/index.html' : ''
     },

@@ -26,7 +26,7 @@ export function processMetrics(
   program: 'prometheus' | 'alertmanager' | 'pushgateway' = 'prometheus',
 ): () => MetricFamily[] {
   const delay = monitorEventLoopDelay({ resolution: pollEveryMs })
-  // Node measures the time between two calls of the timer
+  // Node reports the whole time between two calls of the timer, so its interval is subtracted
   const late = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - pollEveryMs / 1000)
   delay.enable()
   return () => {

@@ -1,6 +1,6 @@
 // The profiles of /debug/pprof, in the format of Go's. CPU and heap profiles come from V8, for each thread.
-// A goroutine stands for an actor, a query, or anything else that waits. Profiles of blocking are empty, because there
-// are no locks.
+// The goroutine profile lists the actors, and the resources that the event loop waits for. The profiles of blocking
+// are empty, because there are no locks.
 import { posix } from 'node:path'
 import type { ProfilesBackend } from '../../web/api/edge/profiles.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -93,7 +93,7 @@ function frame(name: string): Frame {
   return { name, file: '', line: 0 }
 }
 
-/** Makes a sample for each node that has values of its own; `values` returns null if a node has none. */
+/** Makes a sample for each node of V8's call trees, except where `values` returns null. */
 function samplesOf(
   threads: readonly ThreadProfile[],
   values: (node: ThreadProfile['nodes'][number]) => readonly number[] | null,

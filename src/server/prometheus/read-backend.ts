@@ -23,7 +23,7 @@ export type ReadDependencies = Readonly<{
   loaded: () => Loaded
   storage: () => Storage
   queries: () => QueryService
-  /** Where diagnoses look for series. Default: in the shards. */
+  /** The source in which the diagnosis of an empty result looks for series. Default: the shards. */
   diagnosed?: () => Queryable
 }>
 
@@ -37,7 +37,8 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
   const queryable = (): Queryable =>
     showsExternalLabels ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable
   const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable(), deps.clock)
-  // A tenant that an external label selects reads the same series by remote read as by queries
+  // A tenant's scope may match on an external label, which is not stored. Resolve such matchers for remote read too,
+  // so that the tenant gets the same series as by queries
   const withStoredScope = <Query extends Scoped>(query: Query): Query =>
     showsExternalLabels && query.scope !== undefined
       ? { ...query, scope: withoutExternalLabels(query.scope, external.labels()) }
@@ -75,8 +76,8 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
 }
 
 /**
- * Counts series within the memory for queries. It gets memory before clients do, because it is needed most while the
- * server is overloaded.
+ * Runs a count of series with a reservation from the memory for queries. It has the priority of rules, above that of
+ * clients, because operators need the counts most while the server is overloaded.
  */
 export function counting<T>(
   deps: Pick<ReadDependencies, 'settings' | 'storage'>,

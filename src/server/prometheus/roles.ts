@@ -1,8 +1,9 @@
-// The work of a node that has a storage: queries, rules, notifier, discovery, scraping. Its parts are actors of one
-// runtime, and get their work over the Bus. This file uses only the ports it is given, so that a simulation runs the
+// Creates, configures and stops the "roles" of a node whose storage is open: queries, rules, notifier, discovery,
+// scraping, and remote read and write. The actors among them share one runtime, and get their work as messages on the
+// node's internal bus (the "control plane"). This file uses only the ports it is given, so that a simulation runs the
 // same code.
 //
-//   apply:  alerting ─▶ rule groups ─▶ jobs, each through the node's control plane, which also brings discovered targets
+//   apply:  alerting ─▶ rule groups ─▶ jobs
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)
 import { countTargets, metadataOfJobs, selectTargets } from '../../web/api/prometheus/target-selection.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -260,7 +261,10 @@ export class Roles {
     if (this.#isStopped) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')
   }
 
-  /** Learns what users have paused while this node was away. Never rejects: the next call learns the same. */
+  /**
+   * Asks the other nodes which targets and rule groups are paused, because this node may have missed such orders. Never
+   * rejects, since the next call makes up for a failure.
+   */
   async learnPauses(): Promise<void> {
     if (this.requestEveryone === null) return
     try {

@@ -6,7 +6,7 @@ import { functionSignatures } from '../../promql/functions/signatures.ts'
 import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
 import { isPlain, parseAlertTemplate } from '../../alerting/template/alert-template.ts'
 
-/** Without `by`, a misspelt one of these is parsed as a function. */
+/** Candidates for spelling hints. Without `by`, a misspelt aggregation is reported as an unknown function. */
 const aggregations = ['sum', 'avg', 'min', 'max', 'count', 'topk', 'bottomk', 'quantile']
 
 /** The checks that loadRuleFiles needs. */

@@ -34,6 +34,7 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
     labelValues: (name, query, signal) => texts(name, query, signal),
     async listed(query, signal) {
       const { kind, limit } = query
+      // Fast path: the source may be able to make the whole response itself
       const direct = await sourceOf(query).direct()?.list(query, new Read(signal))
       if (direct) return direct
       const reservation = reservationOf(signal)

@@ -4,9 +4,12 @@
 //   start: configuration ─▶ storage (replay) and listeners (status 503 until ready) ─▶ ready ─▶ rules, notifier, discovery, scraping
 //   stop:  discovery, scraping ─▶ rules ─▶ notifier (drains) ─▶ listeners ─▶ storage (snapshots)
 //
-// A trial is a run of `promhive try`, which replaces some parts. `member` is this node's part in a hive, or null. The
-// effective configuration is that of the files, plus Kubernetes resources and saved rule groups. Documents are the
-// dashboards, rule groups and routes that users save through the API. The history is the samples in a bucket.
+// Terms:
+//   trial       a run of `promhive try`, which replaces some parts
+//   member      this node's part in a hive; null on a single server
+//   effective   the configuration of the files, plus Kubernetes resources and saved rule groups
+//   documents   the dashboards, rule groups and routes that users save through the API
+//   history     the samples in an object storage bucket
 import { hostname } from 'node:os'
 import { expireTargetOwners } from '../../../actors/membership/target-owners.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
@@ -416,6 +419,7 @@ export class Server {
     this.#retentionNotices?.reloaded()
   }
 
+  /** Records the retention in the data directory, for tools that work on it. */
   #stateRetention({ config, retention }: Loaded): void {
     const { dataDirectory, hasHistory } = this.#settings
     // With a bucket, the retention removes only local blocks that have been uploaded

@@ -35,7 +35,7 @@ export type Settings = Readonly<{
   example: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether a bucket with older samples is configured. */
   hasHistory: boolean
-  /** Whether this server only scrapes and sends. */
+  /** Agent mode (--agent): the server only collects samples and forwards them by remote write. */
   isAgent: boolean
   dataDirectory: string
   /** Without a trailing slash. */
@@ -130,7 +130,7 @@ export function budgetOf(flags: ServeFlags): MemoryBudget {
 
 export const natsMemoryBytes = (flags: ServeFlags): number => divideWithNats(limitOf(flags)).natsBytes
 
-/** Optional parts of the server: the flag that starts the part, and the beginning of its other flags. */
+/** Optional parts of the server. `flag` enables a part, and `start` is the prefix of the flags that configure it. */
 const optionalParts: readonly Readonly<{ start: string; flag: keyof ServeFlags }>[] = [
   { start: 'kubernetes.monitors.', flag: 'kubernetes.monitors' },
   { start: 'web.remote-write-receiver.replica-label', flag: 'web.enable-remote-write-receiver' },

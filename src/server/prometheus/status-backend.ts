@@ -67,7 +67,7 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
     flags: () => flagsForApi(settings.flags, derivedFlags()),
     flagDefaults: () => {
       const defaults = serveFlagDefaults()
-      // A calculated value is shown only if the flag was not given
+      // A derived value counts as the default only if the flag was not given
       const unset = Object.entries(derivedFlags()).filter(
         ([name]) => !settings.given.has(name as keyof typeof defaults),
       )

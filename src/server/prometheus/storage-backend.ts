@@ -1,4 +1,4 @@
-// Connects the reports of the page Storage to a running server.
+// Gives the reports of disk usage and retention (the web page "Storage") access to the running server.
 import type { Loaded } from '../../config/loaded.ts'
 import { shortWindowWarnings } from '../../config/retention/window-warnings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -24,7 +24,8 @@ export function usageReports(deps: StorageBackendDependencies, series: SeriesBac
   const { settings, disk, clock, loaded } = deps
   const reserving: UsageDependencies['reserving'] = (signal, work) => series.reserving(signal, 'try again later', work)
 
-  // The page asks again and again, and the answer takes parsing all expressions
+  // Warns of rules that read further back than a retention rule keeps samples. That takes parsing all expressions, and
+  // the page polls, so the result for the server's own retention rules is cached for each configuration
   const ofOwnRules = new WeakMap<Loaded, readonly string[]>()
   function windowWarnings(rules: readonly RetentionRule[]): readonly string[] {
     const current = loaded()
@@ -34,6 +35,7 @@ export function usageReports(deps: StorageBackendDependencies, series: SeriesBac
     return ofOwnRules.get(current)!
   }
 
+  // Whether a selector matches any local series. In doubt it returns true
   const hasSeries: UsageDependencies['hasSeries'] = async (matchers, signal, startMs = minTimeMs) => {
     const query = { matchers: [matchers], startMs, endMs: maxTimeMs, limit: 1, skipsBucket: true, isCheck: true }
     try {

@@ -62,7 +62,7 @@ export function unprotectedPartsCheck(
 /**
  * Returns a function that tells from an Authorization header whether a port would refuse a client of another port.
  * @param path the web configuration of the port in question; '' for none.
- * @param otherPath that of the port that has admitted the client.
+ * @param otherPath the web configuration of the port that has admitted the client.
  */
 export function exclusionCheck(
   path: string,
@@ -83,7 +83,7 @@ export function exclusionCheck(
     if (demands !== null && !isDeepStrictEqual(demands, certificateDemands(other))) return false
     if (!hasUsers(own) || isDeepStrictEqual(own.users, other.users)) return true
 
-    // Hashes are salted, so only the password shows whether two files have the same login
+    // Password hashes are salted, so the same login can look different in two files. Test the client's password
     return hasUsers(other) && guard.acceptsLogin(authorization)
   }
   // An invalid file admits nobody

@@ -22,6 +22,7 @@ export function embeddedPushgateway(
   logger: Logger,
 ): PushgatewayServer {
   const file = flags['pushgateway.persistence.file'] || `${dataDirectory}/pushgateway/metrics`
+  // Translates the server's --pushgateway.‹name› flags into the command line of a standalone Pushgateway
   const own = [
     ...flags['pushgateway.web.listen-address'].map((address) => `--web.listen-address=${address}`),
     `--web.config.file=${flags['pushgateway.web.config.file']}`,
@@ -38,12 +39,14 @@ export function embeddedPushgateway(
   if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, { hostAccess: access, memory })
   const { membership } = member.hive
   const request = member.storage.requestPeer
+  // Fetches the hive's table directly from another node, if that node has a newer revision
   const learnTable = async (node: number): Promise<void> => {
     const { revision } = membership.table
     const { table } = await request(node, viewRequest([], revision), viewDeadlineMs)
     if (table !== null) membership.learn(decodeTable(table))
   }
-  // Revisions belong to one hive, and this directory is emptied when the node joins another
+  // The record has revisions of the table, which are valid in only one hive. So its file is in promhive/, which is
+  // emptied when the node joins another hive
   const record = new DrainRecord({
     membership,
     disk: nodeDisk(),

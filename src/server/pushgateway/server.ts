@@ -1,4 +1,5 @@
-// `promhive pushgateway` on a machine: pushed metrics, the persistence file, and the HTTP server.
+// The Pushgateway: connects the store of pushed metrics, its persistence file, and the HTTP server. It runs standalone
+// as `promhive pushgateway`, or inside `promhive serve` (embedded.ts), where a hive also replicates its groups.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { MetricsRegistry, singleMetric, type MetricKind } from '../../core/base/metrics.ts'
@@ -51,6 +52,7 @@ export class PushgatewayServer {
   readonly #clock = nodeClock()
   readonly #startMs = this.#clock.nowMs()
   readonly #metrics = new MetricsRegistry()
+  /** The types of the Pushgateway's own metrics by name, with which pushed metrics must be consistent. */
   readonly #ownTypes = new Map<string, FamilyType>()
   readonly #store: PushStore
   readonly #persistence: Persistence | null
@@ -166,8 +168,9 @@ export class PushgatewayServer {
   }
 
   /**
-   * The groups and their versions at one moment; undefined if they are outdated by a drain. They come from memory,
-   * because the persistence file and its journal do not match while they are being merged.
+   * A consistent copy of the groups and their versions. Undefined if this node was drained from its hive, and its
+   * groups are outdated. The copy is made from memory, because the persistence file and its journal do not match while
+   * they are being merged.
    */
   async groupsForBackup(): Promise<Uint8Array | undefined> {
     await this.#loaded.promise
@@ -214,8 +217,8 @@ export class PushgatewayServer {
         try {
           store.push(labels, families, isReplacing, this.#clock.nowMs())
         } catch (thrown) {
-          // Alerts depend on the time of the failure. A disk error must not hide the refusal; the next save retries and
-          // reports it
+          // A refused push sets the group's failure time, on which alerts depend, so that change is committed too. A
+          // disk error here must not hide the refusal from the client. The next save retries, and reports the error
           if (store.find(labels) !== null) await this.#commit([labels], { kind: 'refused' }).catch(() => {})
           throw thrown
         }

@@ -1,6 +1,6 @@
-// Finds what a user has changed in a saved rule. Forms start from the rule in /api/v1/rules, where the expression is
-// reformatted and has no comments, and the labels include those of the group. Saving all of that would rewrite what the
-// user has not touched.
+// Finds the fields that a user has changed in a saved rule, so that only they are rewritten. The web form is filled
+// from /api/v1/rules, where the expression is reformatted and has no comments, and the labels include those of the
+// group. Saving the whole form would therefore alter text that the user has not touched.
 import { mergePairs } from '../../core/model/label-changes.ts'
 import { labelPairs } from '../../core/model/labels.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'

@@ -33,8 +33,8 @@ export function limitProblem(
 }
 
 /**
- * The problems of PrometheusRules by their file. Saved rules and older resources come first, so a new resource
- * displaces nothing.
+ * Finds the PrometheusRules that exceed their tenant's limits, and returns the reason for each `file`. Saved rules and
+ * older resources are counted first, so a new resource never displaces rules that are already running.
  */
 export function resourcesOverLimits(
   groups: readonly RuleGroup[],

@@ -42,7 +42,7 @@ export class SavedGroups {
     this.#parsed = new WeakMap()
   }
 
-  /** Runs work on groups that may be long. Rejects with UNAVAILABLE after `stop`. */
+  /** Runs work in time slices, because a group may be long. Rejects with UNAVAILABLE after `stop`. */
   inSlices<T>(steps: Steps<T>): Promise<T> {
     return this.#slices.run(steps)
   }
@@ -51,7 +51,7 @@ export class SavedGroups {
     this.#slices.stop()
   }
 
-  /** Parses a text that is to be saved. @param owner see RuleChecks. */
+  /** Parses a text that is to be saved. @param owner the label set that names the tenant; empty for none. */
   async check(text: string, owner: Labels): Promise<CheckedGroup> {
     const checks = this.#checks
     return { ...(await this.inSlices(parseRuleGroup(text, 'group', { ...checks, owner }))), text, checks }
@@ -110,7 +110,7 @@ export class SavedGroups {
       return { data, printed, group: null }
     }
 
-    // Without a slash, because the nodes of a hive identify a file by its base name
+    // The group gets a virtual file name. It must have no slash, because nodes identify a file by its base name
     const file = ['saved', tenant, namespace].map((part) => part.replace(/[%/:;]/g, encodeURIComponent)).join(':')
     return {
       data,

@@ -20,7 +20,7 @@ export type TeamRuleDependencies = Readonly<{
   saved: SavedGroups
   /** The label whose values are the tenants; '' if there are none. It may change at any time. */
   scopeLabel: () => string
-  /** --kubernetes.monitors.unrestricted-rule-namespaces. Empty: all, with a warning. */
+  /** --kubernetes.monitors.unrestricted-rule-namespaces. If it is empty, no namespace is restricted, with a warning. */
   unrestricted: readonly string[]
   notices: Pick<Notifications, 'add' | 'remove'>
   logger: Logger
@@ -35,7 +35,7 @@ export class TeamRules {
   readonly #deps: TeamRuleDependencies
   readonly #warnedNamespaces = new Set<string>()
   #scopeLabel = ''
-  /** Keeps unchanged groups the same objects. */
+  /** Caches the results of `#restrict`, so that an unchanged group stays the same object. */
   #restricted = new WeakMap<RuleGroup, RuleGroup>()
   #invalid = 0
   /** Why PrometheusRules are left out, by their file. */

@@ -1,9 +1,9 @@
-// Metrics of an agent's storage. In Prometheus, they have other names than those of a server, and mostly the same
-// values.
+// The storage metrics of agent mode. Prometheus names them prometheus_agent_…, and most of them have the same value as
+// one of the server's prometheus_tsdb_… metrics.
 // Source: prometheus tsdb/agent/db.go.
 import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 
-/** Names without `prometheus_agent_` and `prometheus_tsdb_`. */
+/** Pairs of metrics with the same value, without their prefixes `prometheus_agent_` and `prometheus_tsdb_`. */
 const sameNumbers: readonly (readonly [agent: string, storage: string])[] = [
   ['active_series', 'head_series'],
   ['samples_appended_total', 'head_samples_appended_total'],
@@ -13,6 +13,7 @@ const sameNumbers: readonly (readonly [agent: string, storage: string])[] = [
   ['clean_start', 'clean_start'],
   ['data_replay_duration_seconds', 'data_replay_duration_seconds'],
 ]
+/** These are always 0, because the log has no checkpoints, and series are removed as soon as they have ended. */
 const zeros: readonly (readonly [kind: 'gauge' | 'counter', name: string, help: string])[] = [
   ['gauge', 'deleted_series', 'Number of series pending deletion from the WAL'],
   ['counter', 'checkpoint_deletions_failed_total', 'Total number of checkpoint deletions that failed.'],
@@ -21,14 +22,16 @@ const zeros: readonly (readonly [kind: 'gauge' | 'counter', name: string, help: 
   ['counter', 'checkpoint_creations_total', 'Total number of checkpoint creations attempted.'],
 ]
 
-/** @param storage metrics of the same moment. @param exemplarsAppended number of exemplars in the log. */
+/**
+ * @param storage the current prometheus_tsdb_… metrics.
+ * @param exemplarsAppended the number of exemplars that have been appended to the log.
+ */
 export function agentMetrics(storage: readonly MetricFamily[], exemplarsAppended: number): MetricFamily[] {
   const byName = new Map(storage.map((family) => [family.name, family]))
   const renamed = sameNumbers.flatMap(([agent, own]) => {
     const family = byName.get(`prometheus_tsdb_${own}`)
     return family === undefined ? [] : [{ ...family, name: `prometheus_agent_${agent}` }]
   })
-  // The log has no checkpoints, and series are removed as soon as they have ended, so these are always 0
   const plain = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily =>
     singleMetric(kind, `prometheus_agent_${name}`, help, value)
   return [

@@ -30,11 +30,12 @@ export type StateSources = Readonly<{
 
 /**
  * Synchronous, so that no document is saved meanwhile. The files are copied, because their owners append to them.
- * @param folders files in other folders are left out.
+ * @param to the directory of the backup.
+ * @param folders the top-level folders to include. Files in other folders are left out.
  */
 export function copyState(sources: StateSources, to: string, folders = stateFolders): void {
   const { disk, dataDirectory, alertmanagerDirectory, pushedGroups, hiveTable } = sources
-  // The copies have the secrets of receivers, and only this process reads them
+  // Saved Alertmanager configurations have secrets. The folder can be private, since only this process reads it
   disk.makeDirectory(`${to}/saved`)
   disk.makePrivate?.(`${to}/saved`)
   const write = (path: string, bytes: Uint8Array): void => {
@@ -64,8 +65,8 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
 }
 
 /**
- * This file is large, so it is copied in steps. It may grow or be replaced meanwhile, and its reader skips an
- * incomplete end.
+ * Copies the file of incidents, in steps because it is large. The file may grow or be replaced meanwhile. That is safe,
+ * because its reader skips an incomplete last entry.
  */
 export function* copyIncidents(
   { disk, dataDirectory }: Pick<StateSources, 'disk' | 'dataDirectory'>,

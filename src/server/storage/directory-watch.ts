@@ -1,6 +1,6 @@
-// Notices that the data directory was deleted or unmounted. Writes to the open file of the log still succeed then, but
-// the next start would not find them. The sign is layout.json, which only a start creates: other files and folders
-// reappear, because their writers create what is missing.
+// Detects that the data directory was deleted or unmounted. Writes to the open file of the log still succeed then, but
+// the next start would not find them. The check looks for layout.json, which only a start creates. Other files and
+// folders would be no evidence, because their writers create them again.
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -32,7 +32,7 @@ export class DirectoryWatch {
     try {
       this.#isGone = !disk.exists(path)
     } catch {
-      // Such an error says nothing about the file, and the writes that it affects report it
+      // An I/O error does not show whether the file exists, so keep the last result. Failing writes report the error
     }
     if (this.#isGone && !wasGone)
       logger.error({ missing: path }, 'The data directory is gone: it was deleted or unmounted')

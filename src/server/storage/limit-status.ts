@@ -10,7 +10,10 @@ import type { Storage } from './storage.ts'
 
 const limitsShownMax = 100
 
-/** The limits of these values of a label alone, even if many others are fuller. */
+/**
+ * The limits for only these values of a label, such as some tenants. `limitStatus` returns only the fullest limits,
+ * which might omit them. So this queries with limits in which all other values have none (`seriesMax: 0`).
+ */
 export async function limitStatusOf(
   label: string,
   values: readonly string[],
@@ -40,7 +43,7 @@ export async function limitStatus(
   const usages = await workers.requestAll(operations.limitUsage, seriesLimits)
   const total = (field: 'shards' | 'series' | 'ended' | 'bytes' | 'active'): number =>
     usages.reduce((sum, usage) => sum + usage[field], 0)
-  // A node of a hive has only some shards, which stand for all
+  // A node of a hive may have only some of the shards, so its counts are extrapolated to all shards
   const whole = (own: number): number => Math.round((own * shards) / Math.max(1, total('shards')))
   const groups = Map.groupBy(
     usages.flatMap((usage) => usage.groups),

@@ -87,7 +87,8 @@ export class LogMetrics {
         'The lowest TSDB append ID that is still referenced.',
         recordsAppended - recordsWaiting,
       ),
-      // There are no pages, compaction cannot be switched off, and series for compaction cannot be chosen
+      // The zeros below: the log has no pages, compaction cannot be switched off, and callers cannot choose series
+      // for compaction
       counter('wal_completed_pages_total', 'Total number of completed pages.', 0),
       row(
         'counter',
@@ -121,7 +122,7 @@ export class LogMetrics {
         'Total number of attempts to release a pending-sample reservation when none was held.',
         0,
       ),
-      // There is no separate log for late samples
+      // Prometheus has a separate log for out-of-order samples (the WBL), and this storage does not
       ...[
         'truncations',
         'truncations_failed',

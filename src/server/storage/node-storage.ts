@@ -56,8 +56,8 @@ export function openNodeStorage(
     )
   if (!isAgent) warnOfDataBelow(dataDirectory, logger)
 
-  // A Thanos sidecar cannot use the overlapping blocks of several shards. The sign is the evidence that one uploads
-  // from this directory, or undefined
+  // A Thanos sidecar cannot use the overlapping blocks of several shards. `sidecarSign` names the evidence that a
+  // sidecar uploads from this directory, and is undefined if there is none
   const sidecarSign = signOfSidecar(settings, nodeDisk())
   if (sidecarSign !== undefined) warnOfDenseBlocks(sidecarSign, nodeDisk(), dataDirectory, logger)
   const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))

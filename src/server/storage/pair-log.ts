@@ -1,4 +1,5 @@
-// The files of the journal of HA pairs (src/ingest/ha-pairs/election/journal.ts): a write-ahead log with one shard.
+// Opens the files in which the remote-write receiver keeps its state for HA pairs of senders (the "journal", see
+// src/ingest/ha-pairs/election/journal.ts). They are a write-ahead log like the storage's, with only shard 0.
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import type { JournalLog } from '../../ingest/ha-pairs/election/journal.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'

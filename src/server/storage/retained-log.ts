@@ -1,5 +1,5 @@
-// The log of one machine, for remote write and other readers besides the shards.
-// It is trimmed only up to the records that these readers still need.
+// Wraps the write-ahead log of a single server, which remote write reads as well as the shards. The shards call `trim`,
+// and remote write calls `keepFrom`. A record is removed only when neither needs it.
 import type { EmbeddedLog } from '../../../cluster/embedded/log.ts'
 import type { Backlog } from '../../storage/shards/shared/backlog.ts'
 import type { OwnLog } from '../../storage/retention/log-retention.ts'
@@ -8,15 +8,17 @@ import type { ReadableLog } from '../../storage/shards/main/workers.ts'
 export class RetainedLog implements ReadableLog, OwnLog {
   readonly #log: EmbeddedLog
   readonly #shards: number
-  /** The end of each shard's log at the start. Later records announce their series again. */
+  /** The end of each shard's log at the start. Later records do not depend on series labels from before it. */
   readonly endsAtOpen: readonly number[]
+  /** By shard: the first offset that its snapshots need, as given to `trim`. */
   readonly #wanted: number[]
+  /** By shard: the first offset that remote write needs, as given to `keepFrom`. */
   readonly #retained: number[]
   #backlog: Backlog | null = null
 
   /**
-   * @param isHeld nothing is trimmed before the first call of `keepFrom`, because other readers open later than the
-   * shards.
+   * @param isHeld if true, nothing is trimmed before the first call of `keepFrom`. That protects the records of remote
+   * write, which opens later than the shards.
    */
   constructor(log: EmbeddedLog, shards: number, isHeld: boolean) {
     this.#log = log

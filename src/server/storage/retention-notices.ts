@@ -1,5 +1,7 @@
-// Says in notices and in the log what retention rules will remove after a delay, what holds them up, and which look
-// like mistakes. The figures are those of the page Storage.
+// Informs the operator about retention rules, in the log and in notices on the web pages: what the rules will remove
+// when their delay ends, what keeps them from removing samples ("holds"), and which rules look like mistakes. The
+// figures are those of the web page "Storage". An "arrival" is a set of blocks from a join, backfill, import or
+// restore, which the rules spare for the same delay.
 import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { RetentionArrival } from '../../../protocols/http/retention-rules.ts'
 import type { StorageData } from '../../../protocols/http/storage-responses.ts'
@@ -24,7 +26,7 @@ type Notice = Readonly<{ text: string; details: readonly string[]; manual: Manua
 type Findings = Readonly<{ removals: readonly string[]; warnings: readonly string[] }>
 
 const minuteMs = 60_000
-/** The series of a rule may be yet to come, so a warning is checked again soon. */
+/** A notice is checked again soon, because its cause may pass: the series of a rule may just not have arrived yet. */
 const measureEveryMs = { withNotice: minuteMs, otherwise: 60 * minuteMs } as const
 
 const heldText = 'Retention rules cannot remove some samples now, so these still take space.'

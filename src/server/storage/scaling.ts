@@ -26,7 +26,7 @@ export function firstWorkers(
   if (scaling === undefined || workersMax === 1) return Math.min(workersMax, shards)
 
   const limits = { workersMax, shards, cores: compute.cores }
-  // The series count too, because a worker count may be missing, as after a run with a fixed number of workers
+  // The number of series is considered too, because no worker count is stored after a run without scaling
   const { series } = snapshotSizes(disk, dataDirectory, held)
   return Math.max(usefulWorkers(readWorkerCount(disk, dataDirectory), limits), workersForSeries(series, limits))
 }

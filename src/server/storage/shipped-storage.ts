@@ -1,5 +1,7 @@
-// Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for
-// them.
+// Connects the storage of a server or hive to the uploads to a bucket ("shipping"), in both directions:
+// - `storage.shipping` tells retention which local blocks are in the bucket, so that it removes no others;
+// - the returned object lets the uploader list the local blocks, and collect the samples of a window.
+// A window is the time range of one block, usually two hours. To "cut" is to write a window of the head as a block.
 import { uploadDelayFraction } from '../../replication/bucket/hive-shipping.ts'
 import type { BlockChecks } from '../../storage/bucket/service/block-checks.ts'
 import type { ShippedStorage } from '../../storage/bucket/service/shipping.ts'
@@ -34,8 +36,8 @@ export type ShippedStorageDependencies = Readonly<{
 }>
 
 /**
- * How long an idle head must be unchanged before its upload, as a share of a window. A backlog then makes one block,
- * and not many.
+ * How long an idle head must be unchanged before its upload, as a fraction of a window's length. A backlog of samples
+ * that arrives piece by piece then makes one block, and not many.
  */
 const settlingPart = 1 / 12
 
@@ -44,7 +46,7 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
   const { workers, holders, chunkRangeMs } = storage
   const noticeMs = hive === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs
   let cutUntilMs = -Infinity
-  /** By block: when the other replicas of its shard surely had its samples too. */
+  /** By block ULID: the time from which the other replicas of its shard are sure to have the block's samples too. */
   let replicatedMs = new Map<string, number>()
   storage.shipping = {
     noticeMs,
@@ -74,7 +76,7 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
   return {
     dueUntilMs,
     async survey() {
-      // First the heads: samples that are cut meanwhile are then in both instead of neither
+      // Query the heads before the blocks. Samples that are cut in between then appear in both, instead of in neither
       const heads = await holders.requestAll(operations.status, {
         idleBeforeMs: Math.max(dueUntilMs(), status().uploadedUntilMs),
       })
@@ -92,15 +94,15 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
           ...one,
           isSettled: nowMs - uncutSinceMs.get(one.key)! >= chunkRangeMs * settlingPart,
         })),
-        // A hive repairs its heads
+        // A hive reports no losses of heads, because it repairs them
         headLosses: hive === null ? workers.losses.uncovered.filter(({ block }) => block === undefined) : [],
         leavingUntilMs: storage.leavingUntilMs(),
       }
     },
     async collect(window, directory) {
       if (hive !== null) return hive.collectWindow(window, directory)
-      // An operator may still restore a block. Samples that the head has lost will not come back, so the rest need not
-      // wait
+      // Refuse the window if it overlaps a lost block, which an operator may still restore. Samples that the head has
+      // lost will not come back, so they do not delay the upload
       const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
       refuseLosses(affecting(ofBlocks, [{ startMs: window.startMs, endMs: window.endMs - 1 }]))
       disk.remove(directory)

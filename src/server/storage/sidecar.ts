@@ -22,7 +22,10 @@ export function signOfSidecar({ flags, dataDirectory }: Settings, disk: Pick<Dis
   return disk.exists(`${dataDirectory}/thanos.shipper.json`) ? 'thanos.shipper.json' : undefined
 }
 
-/** No block is converted beside a sidecar, but the sidecar may have come later, or the blocks from a backup. */
+/**
+ * Thanos cannot read Promhive's dense block format. No block is converted to it while a sidecar is detected, but the
+ * sidecar may have been added later, or the blocks may come from a backup.
+ */
 export function warnOfDenseBlocks(sign: string, disk: Disk, dataDirectory: string, logger: Logger): void {
   if (!hasDenseBlocks(disk, dataDirectory)) return
   logger.warn(

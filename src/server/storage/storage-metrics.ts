@@ -25,6 +25,7 @@ const headParts = ['full_chunks', 'labels', 'open_chunks', 'postings', 'series']
 
 export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> {
   const workers = await storage.workers.requestAll(operations.status, null)
+  // If workers have been replaced, continue their counters, so that the replacement does not show in rates
   for (const { before, after } of storage.workers.replacements.splice(0))
     storage.carriedCounters.note(familiesOf(storage, before), familiesOf(storage, after))
   return storage.carriedCounters.continued(familiesOf(storage, workers))
@@ -54,7 +55,7 @@ function conversionMetrics(status: ConversionStatus): MetricFamily[] {
     gauge(
       'promhive_dense_pending_blocks',
       'Number of blocks that are older than --storage.dense-after and not dense yet.',
-      // A 0 would say that the conversion is complete
+      // No sample until the blocks are known, because a 0 would say that the conversion is complete
       knowsBlocks || afterMs === 0 ? pending.blocks : [],
     ),
     gauge(

@@ -11,7 +11,7 @@ export type StorageOptions = Readonly<{
   shards: number
   /** Why a Thanos sidecar seems to upload the blocks of the data directory; missing if nothing suggests that. */
   sidecarSign?: string | undefined
-  /** The number of storage workers; with `scaling`, the most. */
+  /** The number of storage workers; with `scaling`, their maximum number. */
   workers: number
   /**
    * Set if the number of workers follows the load. For fault tests, `cycleMs` makes it change at this interval instead.
@@ -69,8 +69,9 @@ export type StorageOptions = Readonly<{
   sequenceFrom?: number
   /** Default: no limit. */
   memory?: MemoryBudget
-  /** The size of the heads' chunks in memory, and of one segment of chunks. */
+  /** How many bytes of the heads' chunks stay in memory. */
   headResidentBytes?: number
+  /** The size of one segment of the heads' chunks. */
   headSegmentBytes?: number
 }>
 /** The options that a new configuration may change while the storage is open. */

@@ -1,8 +1,11 @@
 import type { WorkerEntry } from '../../core/ports/compute.ts'
 
-/** The program of a storage worker. It is imported here only if a worker runs inline; a thread loads it by itself. */
+/**
+ * Says where the code of a storage worker is. A real thread loads `module` by itself. `inline` is for running the same
+ * code on the main thread, and imports it only then.
+ */
 export const storageWorker: WorkerEntry = {
-  // Built programs are in the same places as the sources, as CommonJS
+  // The first path applies when this code runs from src/, and the second to the build, which is CommonJS
   module: new URL(import.meta.url.endsWith('.ts') ? '../worker.ts' : '../worker.cjs', import.meta.url),
   inline: async (port, setup) => (await import('../worker.ts')).worker(port, setup),
 }

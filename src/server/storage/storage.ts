@@ -366,7 +366,7 @@ function warnOfNfs(dataDirectory: string, { disk, logger }: StorageDependencies)
     )
 }
 
-/** Reads the layout, and notes that a run has begun: it says `clean` again when the storage is closed in order. */
+/** Reads layout.json, and sets its `clean` to false to mark the running server. An orderly close sets it again. */
 function beginLayout(
   { dataDirectory, shards, replicaTags, sidecarSign }: StorageOptions,
   { disk, clock, random, logger, hive }: StorageDependencies,
@@ -398,8 +398,8 @@ function beginLayout(
     )
 
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
-  // A copied snapshot has erased the hive's identity from the layout. Without that, the node would take the snapshot's
-  // blocks for those of its own shards, and not import them
+  // A snapshot that was copied into the directory has erased the hive's id from the layout, so pass `known`, which has
+  // it. Otherwise the node would take the snapshot's blocks for those of its own shards, and not import them
   hive?.prepareBlocks(hasSnapshotBlocks ? known : found.layout)
   disk.remove(`${ownDirectory}/layout.json.tmp`)
   // Left by a failed attempt to found a hive. Its hard links would keep blocks beyond their retention
@@ -427,7 +427,7 @@ function beginLayout(
   return { ...found, layout, running }
 }
 
-/** Takes back the snapshots that an earlier start has renamed, because it could not read them. */
+/** Tries to recover the head snapshots that an earlier start could not read, and has renamed ("set aside"). */
 async function recoverSetAside(
   options: StorageOptions,
   { disk, clock, logger, hive }: StorageDependencies,

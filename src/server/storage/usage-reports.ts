@@ -1,5 +1,8 @@
-// Answers the requests of the page Storage. Nothing is measured before a request, and one measurement of each kind
-// runs at a time, however many pages are open.
+// Computes the reports of the web page "Storage": disk usage, its forecast, and the effect of retention rules. Nothing
+// is measured before a request, and one measurement of each kind runs at a time, however many pages are open.
+//
+// The "general" retention is --storage.tsdb.retention.time, where 0 means no limit. Retention rules keep some series
+// for less time. Changed rules take effect only after a delay, and a "hold" is something that keeps them from acting.
 import type {
   ConversionProgress,
   DirectoryUsage,
@@ -47,9 +50,9 @@ export type UsageDependencies = Readonly<{
   dataDirectory: string
   /** Runs work with a reservation of query memory. */
   reserving: <T>(signal: Cancellation, work: (reservation: Cancellation) => Promise<T>) => Promise<T>
-  /** The length up to which blocks are merged under a general retention. */
+  /** The maximum length to which blocks would be merged with this general retention. */
   maxBlockMs: (generalMs: number) => number
-  /** Those about the server's own file of retention rules. */
+  /** The warnings from the last load of --storage.retention.file. */
   fileWarnings: () => readonly string[]
   /** Warns of retention rules that are shorter than the windows of recording and alerting rules. */
   windowWarnings: (rules: readonly RetentionRule[]) => readonly string[]
@@ -67,7 +70,7 @@ export class UsageReports {
   readonly #deps: UsageDependencies
   readonly #sampling = new Serial()
   #measuring: Promise<Measurement> | null = null
-  /** The estimates for a list of blocks, by scope. */
+  /** The results of `contents` by scope. They are valid while the ULIDs of the blocks equal those in `blocks`. */
   #cache = { blocks: '', byScope: new Map<string, StorageContentsData>() }
 
   constructor(deps: UsageDependencies) {
@@ -98,7 +101,10 @@ export class UsageReports {
     }
   }
 
-  /** @param scope a tenant's matchers; empty for all series. */
+  /**
+   * Estimates what takes the space in the blocks, by sampling them.
+   * @param scope a tenant's matchers; empty for all series.
+   */
   contents(scope: readonly Matcher[], signal: Cancellation): Promise<StorageContentsData> {
     const { storage, reserving } = this.#deps
     return this.#sampling.run(async () => {
@@ -138,11 +144,12 @@ export class UsageReports {
     }
   }
 
-  /** What the rules of a file would do, in place of the server's own. */
+  /** Predicts what the retention rules in an uploaded file would do if they replaced the server's own. */
   async preview({ name, text }: TriedFile, signal: Cancellation): Promise<RetentionPreviewData> {
     const { storage, clock, reserving } = this.#deps
     const { retentionMs } = storage.settings.blocks
-    // A rule that is too long is no problem here: the user learns what raising the general retention would cost
+    // `generalMs: 0` turns off the check that no rule exceeds the general retention. The preview shows instead what
+    // raising the general retention would cost
     const { rules: tried, problems, warnings } = parseRetentionRules(text, { path: name, generalMs: 0 })
     const nowMs = clock.nowMs()
     if (tried === null) {
@@ -172,15 +179,17 @@ export class UsageReports {
     }
   }
 
-  /** The retention if the server's file had these rules from now on. */
+  /** The policy that would apply if the server's file had these rules from now on. */
   #policyOf({ rules, delayMs }: RetentionRules): RetentionPolicy {
     const { storage, clock, maxBlockMs } = this.#deps
     const { sets } = storage.retentionRules
     const status = storage.retentionRules.status()
+    // The last of `sets` has the rules that are now in the server's file
     const isNew = rulesKey(rules) !== rulesKey(sets.at(-1)!)
-    // Nobody knows when a hold of all blocks ends, so the forecast must not count on the rules
+    // A hold with `blocks: null` concerns all blocks, except that the reason `file` only pauses the delay. Nobody knows
+    // when such a hold ends, so the forecast must not count on the rules
     const isHeld = !isNew && status?.holds.some(({ reason, blocks }) => blocks === null && reason !== 'file') === true
-    // Each edit begins the delays again
+    // When a delay ends: Infinity if that is unknown, and -Infinity if there is no delay. New rules restart all delays
     const endOf = (untilMs: number | undefined): number => {
       if (isNew) return clock.nowMs() + delayMs
       if (isHeld) return Infinity
@@ -190,6 +199,8 @@ export class UsageReports {
     return {
       generalMs: storage.settings.blocks.retentionMs,
       rules,
+      // During the delay, a sample is removed only if all these sets remove it too. `[[]]` is one set without rules, so
+      // that no rule removes anything
       earlier: isHeld ? [[]] : sets,
       delayEndMs: endOf(status?.waiting?.untilMs),
       arrivals: (status?.arrivals ?? []).map((arrival) => ({ ...arrival, untilMs: endOf(arrival.untilMs) })),

@@ -2,8 +2,8 @@
 // Spans that the collector does not accept in time are dropped:
 // traces may be late or incomplete, and nothing waits for them.
 //
-//   ended span ─▶ queue ─ 512 of them, or 5 s ─▶ request ─▶ taken
-//                                                 └─ busy, unreachable ─▶ repeated for a minute ─▶ dropped
+//   ended span ─▶ queue ─ 512 spans, or 5 s ─▶ request ─▶ accepted
+//                                               └─ busy, unreachable ─▶ retried for a minute ─▶ dropped
 import { encodeSpans, type EndedSpan } from '../../../protocols/otlp/spans.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -53,6 +53,7 @@ export class SpanExporter {
   readonly #options: TracingOptions
   readonly #deps: ExporterDependencies
   readonly #client: HttpClient
+  /** Aborts requests once the deadline of `close` has passed. */
   readonly #over = new Cancel()
   #queue: EndedSpan[] = []
   #timer: Timer | null = null

@@ -20,6 +20,7 @@ export function tracedHttp(http: Http, tracer: Tracer): Http {
 }
 
 function spanOf({ method, url, within }: HttpRequest, tracer: Tracer): Span | null {
+  // `within` is the parent span. Null means that the request is not traced, and undefined that it may begin a trace
   if (within === null) return null
   const name = `HTTP ${method}`
   if (within !== undefined) return within.child(name, 'client', attributesOf(method, url))

@@ -1,5 +1,5 @@
-// Makes the spans of a program. A trace from a caller is recorded if the caller says so. Of the other traces, a
-// fraction is recorded.
+// Creates spans, and decides which traces are recorded. A trace that a caller passes in its `traceparent` header is
+// recorded if the header's "sampled" flag is set. Traces that begin here are sampled at random, with `fraction`.
 import type { Span, SpanAttributes, SpanKind, Tracer } from '../../core/base/span.ts'
 import type { EndedSpan } from '../../../protocols/otlp/spans.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -41,7 +41,7 @@ export class RecordingTracer implements Tracer {
   }
 }
 
-/** The header of a caller: version 00, trace, parent, flags. Source: W3C Trace Context, 3.2. */
+/** The `traceparent` header: version 00, trace id, parent id, flags. Source: W3C Trace Context, 3.2. */
 const traceparentPattern = /^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$/
 
 function hexId(random: Random, bytes: number): string {

@@ -12,6 +12,7 @@ const closeMs = 5_000
 
 export class Tracing implements Tracer {
   readonly #deps: TracingDependencies
+  /** The applied options as JSON: 'null' while tracing is off, and '' while `apply` is loading its modules. */
   #applied = 'null'
   /** Counts calls of `close`, which cancel an `apply` that is still loading its modules. */
   #generation = 0

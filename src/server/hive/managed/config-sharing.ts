@@ -1,6 +1,6 @@
 // Shares configuration between the nodes of a hive. Nodes regularly send each other greetings, which carry digests:
-// - that of the target files of `promhive add`. A node that sees a different one fetches the files;
-// - those of the Alertmanager's configuration ("routes") and of its variables. A difference is only reported.
+// - a digest of the target files of `promhive add`. A node that sees a different digest fetches the files;
+// - digests of the Alertmanager's configuration ("routes") and of its variables. A difference is only reported.
 // A digest is '' if the node has no such files. A node that is installed as a service also serves its configuration
 // directory, for `promhive join` and `promhive cluster pull`.
 import { hash } from 'node:crypto'
@@ -47,7 +47,7 @@ export function routeDigests(content: Uint8Array, expandsEnv: boolean): RouteDig
 }
 
 export class ConfigSharing implements SharedFiles {
-  /** The main file of the configuration, and those with its jobs and rules. */
+  /** The paths of the main configuration file, and of the files with its jobs and rules. */
   loadedFiles: readonly string[] = []
   /** Null until this node has joined. Its name in the table may differ from the one in its flags. */
   membership: Pick<Membership, 'number' | 'table'> | null = null
@@ -62,7 +62,8 @@ export class ConfigSharing implements SharedFiles {
 
     port.handle('targetFiles', () => this.#targets.scan())
     port.handle('serviceFiles', () => {
-      // Only a service's directory is served. That of any other server may hold anything, such as a user's home
+      // Only an installed service serves its configuration directory. For any other server, that directory could be
+      // anything, such as a user's home
       if (settings.flags['cluster.secret-file'] === serviceSecretFile)
         return readConfiguration(settings.flags, this.loadedFiles, { root: '', environment: process.env })
       throw new PromhiveError(
@@ -111,7 +112,7 @@ export class ConfigSharing implements SharedFiles {
     const node = nodeOf(table, number)
     if (node === undefined) return
 
-    // Another node may have taken a former name, and with it the targets that have this name in their label
+    // Leave out the former names that another node has taken: targets that are labelled with them now belong to it
     const members = currentNodes(table)
     const formerNames = node.formerNames?.filter((name) => nodeNamed(members, name) === node)
     this.#targets.mark(node.name, formerNames)

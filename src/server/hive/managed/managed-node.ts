@@ -56,7 +56,10 @@ export class ManagedNode {
   readonly name: string
   /** Whether this node may found a new hive. */
   readonly mayFound: boolean
-  /** For a new hive. With the defaults, a small hive has all series on every node, which costs least. */
+  /**
+   * The numbers of shards and of replicas (`copies`) if this node founds a hive. With the defaults, a small hive has
+   * all series on every node, which costs least.
+   */
   readonly layout: Readonly<{ shards: number; copies: number }>
   /** Tells the NATS client which servers to connect to, and when they change. */
   readonly servers: ManagedServers
@@ -90,7 +93,7 @@ export class ManagedNode {
     const seeds = seedsOf(flags['cluster.join'])
     const secret = openSecret(settings, ports)
 
-    // The storage takes its own lock too late to keep a second NATS server off this directory
+    // This lock keeps a second process from starting a NATS server in the directory. The storage's lock comes too late
     const directory = `${dataDirectory}/cluster`
     makeDurableDirectory(disk, directory)
     const lock = disk.lock(`${directory}/lock`)
@@ -144,7 +147,8 @@ export class ManagedNode {
 
     const { serve } = storage.endpoint('/')
     port.servePeer = (request, response) => {
-      // After `drain --dead` across a partition, the two sides differ in their lineage, and must not exchange data
+      // If `drain --dead` was used during a partition, the two sides have continued as separate hives. They then have
+      // different lineages, and must not exchange data
       if (hasOwnLineage(request.headers, generations)) serve(request, response)
       else response.writeHead(409).end()
     }
@@ -161,7 +165,7 @@ export class ManagedNode {
       status: () => generations.extendStatus(backend.status()),
       async okToStop(node) {
         const check = await backend.okToStop(node)
-        // A change of the NATS servers needs all nodes
+        // While the set of NATS servers is being changed (`progress` is not null), no node may be stopped
         const { progress } = generations
         return progress === null ? check : { ...check, ok: false, reasons: [...check.reasons, progress] }
       },

@@ -1,4 +1,4 @@
-// What the flags say about a node of a hive that manages NATS.
+// Derives a node's name and addresses from its flags, for a hive that runs its own NATS servers.
 import { hostname } from 'node:os'
 import { defaultPeerPort, parsePeerAddress, type NodeOptions } from '../../../../cluster/generations/addresses.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'

@@ -24,7 +24,7 @@ const directoryBytesMax = 32 << 20
 const outsideBytesMax = 14 << 20
 const enterableByAll = 0o001
 const readableByAll = 0o004
-/** The hive's secret, the files for this machine only, and the targets, which running nodes exchange themselves. */
+/** Not copied: the hive's secret, the files for this machine only, and the targets (running nodes exchange those). */
 const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values(targetDirectories)]
 
 /** Whether a relative path is copied. Hidden names are not, which also excludes `..` and absolute paths. */
@@ -34,11 +34,11 @@ export const isCopied = (path: string): boolean =>
 /** Whether a file is outside the service's directory. */
 export const isOutside = (path: string): boolean => path !== '' && !resolve(path).startsWith(`${serviceDirectory}/`)
 
-/** '' unless the path leads to a readable file. */
+/** The SHA-256 of a file; '' unless the path leads to a readable file. */
 export const digestOf = (path: string): string =>
   ifUsable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null)) ?? ''
 
-/** @param root the prefix of all paths on the disk, as in src/core/ports/host.ts. */
+/** @param root is put before every path, as in src/core/ports/host.ts; '' for the real file system. */
 export const configFilesBelow = (root: string): ConfigFiles => ({
   readFile: (path) => nodeConfigFiles.readFile(root + path),
   glob: (pattern, warn) =>
@@ -47,7 +47,7 @@ export const configFilesBelow = (root: string): ConfigFiles => ({
       .map((path) => path.slice(root.length)),
 })
 
-/** @param loadedFiles the main file of the configuration, and those with its jobs and rules. */
+/** @param loadedFiles the paths of the main configuration file, and of the files with its jobs and rules. */
 export function readConfiguration(
   flags: ServeFlags,
   loadedFiles: readonly string[],

@@ -4,7 +4,7 @@ import type { ServiceFile, ServiceVariables } from '../../../../protocols/bus/me
 
 export const isProxyVariable = (name: string): boolean => /^(https?|no)_proxy$/i.test(name)
 
-/** Logins to clouds and discovery servers, trusted certificates, and the time zone of templates. */
+/** The variables that the server itself reads: for logins to clouds and discovery, certificates, and the time zone. */
 const isReadByServer = (name: string): boolean =>
   /^(AWS|AZURE|CONSUL|GCE|GOOGLE|LINODE|OCI|OS|OTEL|SSL_CERT|STACKIT)_|^(NODE_EXTRA_CA_CERTS|NODE_USE_ENV_PROXY|TZ)$/.test(
     name,

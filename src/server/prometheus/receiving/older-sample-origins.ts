@@ -1,5 +1,6 @@
-// All replicas of a shard must judge a received sample alike. Releases before 0.3 ignore its origin, and releases 0.3
-// to 0.8 judge the samples of HA pairs by their own rule (protocols/bus/older-origins.ts).
+// Keeps received samples compatible with older nodes of a hive. A batch's origin says what kind of sender it came
+// from, and affects which samples a shard accepts. All replicas of the shard must decide alike. But releases before 0.3
+// ignore the origin, and 0.3 to 0.8 have another rule for the samples of HA pairs (protocols/bus/older-origins.ts).
 import { hiveSupports, type OptionalHive } from '../../../../protocols/bus/older-members.ts'
 import { olderOrigin } from '../../../../protocols/bus/older-origins.ts'
 import type { Appender, SampleBatch } from '../../../core/model/appender.ts'

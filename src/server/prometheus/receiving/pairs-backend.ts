@@ -6,7 +6,7 @@ import type { ApiBackend } from '../../../web/api/prometheus/backend.ts'
 import type { Hive } from '../../hive/join.ts'
 
 /**
- * In a hive, this node serves the elections of the other nodes from now on.
+ * In a hive, this call also starts to respond to other nodes' requests for elections.
  * @param hive null for a lone node.
  * @param headBytes the memory for series.
  */

@@ -1,5 +1,5 @@
 // Creates the parts of a server that need its open storage, and connects them. server.ts calls these steps in the order
-// in which they stand here.
+// in which they appear here.
 import { hostname } from 'node:os'
 import { hasLeft } from '../../../../protocols/http/node-states.ts'
 import { nodeKeys } from '../../../core/ports/node/keys.ts'
