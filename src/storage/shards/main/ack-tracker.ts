@@ -101,7 +101,7 @@ export class AckTracker {
     return this.#shards[shard]!.isUnresponsive
   }
 
-  /** Awaits the ack of a record that the log has stored. @param size that of the record when it was sent. */
+  /** Starts to await the ack of a record that the log has stored. @param size the record's size when it was sent. */
   durable(shard: number, offset: number, record: Sealed, size: number): void {
     const acks = this.#shards[shard]!
     this.bytes += size

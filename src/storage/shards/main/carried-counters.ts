@@ -1,5 +1,5 @@
-// Continues the counters of storage workers after the workers have been replaced, so that a change of their number does
-// not show in rates.
+// Keeps the counters of storage workers continuous when the workers are replaced, so that a change of their number does
+// not distort rates.
 import type { MetricFamily, MetricSample } from '../../../core/base/metrics.ts'
 
 const keyOf = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string =>
@@ -11,8 +11,8 @@ export class CarriedCounters {
   readonly #offsets = new Map<string, number>()
 
   /**
-   * Notes a replacement of the workers. The first values of the new ones are subtracted, because they do not start at
-   * zero: they count the series that they load as created.
+   * Notes a replacement of the workers. The first values of the new workers are subtracted, because they do not start
+   * at zero: a worker counts the series that it loads as created.
    */
   note(lastOfOld: readonly MetricFamily[], firstOfNew: readonly MetricFamily[]): void {
     this.#add(lastOfOld, 1)
@@ -32,7 +32,7 @@ export class CarriedCounters {
     if (this.#offsets.size === 0) return families
     return families.map((family) => {
       if (!isCumulative(family)) return family
-      // A worker that has crashed since may have counted less than the offset takes away
+      // If a worker has crashed since, its restarted counter plus a negative offset may be below zero
       const valueOf = (sample: MetricSample): number =>
         Math.max(0, sample.value + (this.#offsets.get(keyOf(family, sample)) ?? 0))
       return { ...family, samples: family.samples.map((sample) => ({ ...sample, value: valueOf(sample) })) }

@@ -1,12 +1,13 @@
-// Notices when the wall clock jumps ahead.
-// Work that cannot be undone, such as retention, waits until the clock is set back or has kept its new time for a
-// while.
+// Detects when the wall clock jumps ahead. Work that cannot be undone, such as retention, then waits until the clock is
+// set back or has kept its new time for a while.
 import type { Clock } from '../../../core/ports/clock.ts'
 
 const hourMs = 3_600_000
 /** Smaller jumps do little harm, and are usually corrections. */
 const jumpMsMin = hourMs
-/** How long the new time must last before samples are deleted by it, and before windows count as complete. */
+/**
+ * How long the new time must last before retention deletes samples by it, and before uploads treat windows as complete.
+ */
 export const trustAfterMs = { retention: 24 * hourMs, uploads: hourMs } as const
 
 export class ClockJump {

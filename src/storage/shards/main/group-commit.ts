@@ -1,7 +1,8 @@
 // Lets concurrent write requests share their records, because in a hive each record costs every NATS server a sync.
 //
-// A fixed wait would limit the throughput of senders that wait for each response. So requests wait only until half of
-// the recently concurrent ones are together, while the other half is being written. One or two senders never wait.
+// A fixed wait would limit the throughput of senders that wait for each response. So a flush happens as soon as the
+// waiting requests are half of the recent peak of concurrent requests; the other half is being written meanwhile. With
+// one or two senders, requests never wait.
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
 
 const waitMsMax = 50
@@ -16,7 +17,7 @@ export class GroupCommit {
   readonly #flush: () => void
   /** The requests that have not finished, whether they wait or are being written. */
   #active = 0
-  /** The most concurrent requests of the last few flushes. */
+  /** The highest number of concurrent requests during the last few flushes. */
   #peak = 0
   /** The requests that wait for the next flush. */
   #waiting = 0

@@ -1,5 +1,5 @@
-// The losses of this node's replicas, in the main thread. A worker reports a loss before it responds to the request
-// that found it.
+// The main thread's list of the losses of this node's replicas: time ranges in which a replica may lack samples. A
+// worker reports a loss before it responds to the request that found it.
 import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
 import type { Gaps } from '../shared/gaps.ts'
 import { affecting, isGap, spansOf } from '../shared/losses.ts'
@@ -7,11 +7,11 @@ import { affecting, isGap, spansOf } from '../shared/losses.ts'
 export class KnownLosses {
   #ofWorkers: (readonly Loss[])[] = []
   #isReplacing = false
-  /** For each running `during`, the losses so far. */
+  /** For each running call of `during`, the losses that were reported since it began. */
   readonly #watchers = new Set<Map<string, Loss>>()
   #onNew: (() => void) | null = null
   all: readonly Loss[] = []
-  /** The number of losses since the start, without pending imports and gaps, which are no sign of damage. */
+  /** The number of losses found since the start. Pending imports and gaps do not count, because they are not damage. */
   found = 0
 
   /** The losses that affect reads. */
@@ -25,7 +25,8 @@ export class KnownLosses {
   }
 
   /**
-   * Keeps the known losses until all new workers have reported theirs, so that none seems to end and to be found again.
+   * Keeps the known losses until all new workers have reported theirs. Otherwise each loss would seem to end, and then
+   * be counted as new.
    */
   async replacing(replaceWorkers: () => Promise<void>): Promise<void> {
     this.#isReplacing = true
@@ -55,8 +56,8 @@ export class KnownLosses {
   }
 
   /**
-   * Returns the result of a read, and all losses that existed at any time during it. A repair may end one that the read
-   * has met.
+   * Returns the result of a read, and all losses that existed at any time during it. The current list would not do,
+   * because a repair may meanwhile end a loss that affected the read.
    */
   async during<T>(read: () => Promise<T>): Promise<readonly [result: T, losses: readonly Loss[]]> {
     const before = this.all
@@ -70,8 +71,9 @@ export class KnownLosses {
   }
 
   /**
-   * Reads from a storage without other replicas, and notes in `gaps` what the response lacks.
-   * @param read gets the shards to leave out.
+   * Runs a read on a single server, and notes in `gaps` what the response lacks. If `gaps` needs whole ranges, shards
+   * with losses are omitted, and the read is repeated when it finds a loss in a further shard.
+   * @param read is given the shards to leave out.
    */
   async noting<T>(
     gaps: Gaps,

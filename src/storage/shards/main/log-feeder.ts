@@ -48,7 +48,7 @@ export class LogFeeder {
   publisher = 0
   /** Records that shards have skipped, because the log was damaged. */
   recordsLost = 0
-  /** Those of the lost records that are in the log but cannot be read. */
+  /** The part of `recordsLost` that is in the log but cannot be read. */
   recordsCorrupt = 0
   /** The number of splits that have begun, and of those that have not ended. */
   readonly splits = { begun: 0, running: 0 }
@@ -179,7 +179,8 @@ export class LogFeeder {
       owner.outbox.sendDeferred([shard])
       void this.#rejoinLog(owner, log, shard, last)
     } else if (held.cancelFollow === null) {
-      // The gap has grown. If NATS has lost the log meanwhile, no skip would record that
+      // The replica had stopped at a gap, which has grown since. Report the gap again, because no skip would record it
+      // if NATS has lost the log meanwhile
       send(owner, { kind: 'stalled', shard })
       this.#follow(owner, log, shard, last + 1)
     }

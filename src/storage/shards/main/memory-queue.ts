@@ -4,8 +4,7 @@
 //                                          └──▶ QUERY_LIMIT, if it could never be free
 //
 // Most queries need one attempt. Large ones fail early, because leaves reserve for all their series before they read
-// them. Waiting queries get memory by priority, then by arrival. A waiting rule also makes large queries of clients
-// start again.
+// them. Waiting queries get memory by priority, then by arrival. A waiting rule also restarts large queries of clients.
 //
 // In a hive, a query holds memory on its own node while its parts wait on others, so queries of two nodes could wait
 // for each other. While such a part waits, the first in the queue therefore restarts queries that arrived after it

@@ -18,7 +18,7 @@ export class OpenSeries {
   /** Size after the last `tidy`. */
   #tidyBytes = 0
   #hasReleased = false
-  /** Set after a split, when the entries also have series of other shards. */
+  /** The shard and its modulus. Set after a split, because the entries then include series of other shards. */
   #own: Readonly<{ shard: number; modulus: number }> | null = null
 
   /** Follows a split of the shard. Returns the child's series. */
@@ -48,7 +48,8 @@ export class OpenSeries {
   }
 
   /**
-   * Drops the series that were released before the record `before`. Earlier records cannot be sent again afterwards.
+   * Merges the entries before the record with the sequence `before` into one, without the released series. Those
+   * earlier records cannot be sent again afterwards.
    */
   tidy(before = Infinity): void {
     const later = this.#entries.filter(({ sequence }) => sequence >= before)

@@ -7,7 +7,9 @@ import type { Offset, ShardId } from '../../../core/model/ids.ts'
 /** The progress of a replica: its last record, in the log that begins at `log`. */
 export type ReplicaPosition = Readonly<{ log: Offset; offset: Offset }>
 
-/** Whether a replica cannot read on because its log was lost or replaced, and not merely trimmed or damaged. */
+/**
+ * Whether a replica cannot continue reading because its log was lost or replaced, and not merely trimmed or damaged.
+ */
 export function isLogLost(
   others: OtherReplicas,
   shard: ShardId,
@@ -30,7 +32,7 @@ export interface OtherReplicas {
   isLogDown(shard: ShardId): Promise<boolean>
   /** Whether the log that begins at this offset is the one that the hive writes to now. */
   isCurrentLog(shard: ShardId, log: Offset): boolean
-  /** Whether the end of that log is expected, because NATS moves to other servers as planned. */
+  /** Whether this log is expected to end, because NATS is being moved to other servers. */
   isRetiredLog(shard: ShardId, log: Offset): boolean
   /**
    * Called when NATS has lost a replica's log or its tail, or when that log is no longer in use. Resolves with the
@@ -45,7 +47,7 @@ export interface OtherReplicas {
    * down.
    */
   isPartial(shard: ShardId): boolean
-  /** Whether the table of the hive has this shard. A split creates a shard on its replicas first. */
+  /** Whether the table of the hive has this shard. A split creates the new shard's replicas before it is listed. */
   isListed(shard: ShardId): boolean
   /** Whether this node is copying or dropping its replica of a shard. */
   isMoving(shard: ShardId): boolean

@@ -1,6 +1,6 @@
-// A deletion is pending if it is durable, but was spooled or not acked in time. Queries may still return its samples,
-// without a warning, so it must not be reported as done. Sending it again is no way to find out, because that would
-// also delete samples written since.
+// Waits for pending deletions. A deletion is pending if it is durable, but was spooled or not acked in time. Queries
+// may still return its samples, without a warning, so it must not be reported as done. Empty records are sent to learn
+// when it has been applied, because repeating the deletion would also delete samples written since.
 import type { LogAppender } from './appender.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Clock } from '../../../core/ports/clock.ts'

@@ -43,7 +43,7 @@ export class PendingRequests {
     })
   }
 
-  /** The pending requests that belong to no query. */
+  /** The pending requests without a memory reservation, that is, those that are not part of a query. */
   unreserved(): object[] {
     return [...this.#requests.values()].filter(({ signal }) => reservationOf(signal) === null)
   }

@@ -1,17 +1,17 @@
 // Makes the readers of logs wait while a storage worker is behind.
 //
 // A worker applies all records in its message port before it begins or continues a request, such as a query. If readers
-// refilled the port at once, rules would not finish until a backlog of days was applied. So while a request is pending,
-// readers wait until the worker has applied what it had, and then a little longer.
+// refilled the port at once, a rule's query could not finish until a backlog of days had been applied. So while a
+// request is pending, readers wait until the worker has applied the records that it had, and then a little longer.
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
 
 /** Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the port. */
 export const unappliedBytesMax = 8 << 20
-/** A slow worker gets only the records that it applies in this time, because each request has to wait for them. */
+/** A slow worker is sent only as many records as it can apply in this time, because each request waits for them. */
 const unappliedMsMax = 500
 /** The limit does not fall below this, however slow the worker is. */
 const unappliedBytesMaxLeast = 256 << 10
-/** The time that requests get, relative to the time that the records before them took. */
+/** The time that readers leave to pending requests, as a share of the time that applying the earlier records took. */
 const requestShare = 0.5
 const requestMsMax = 2_000
 

@@ -4,7 +4,8 @@
 //
 //   link the child's files, narrow the parent ─▶ apply the record ─▶ snapshot of the parent ─▶ open the child
 //
-// An open child may be added to the table, so it is opened last: from then on, no crash can undo the parent's split.
+// Once the child is open, it may be added to the table. So it is opened last, when no crash can undo the parent's
+// split.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { ShardId } from '../../../core/model/ids.ts'
@@ -40,6 +41,7 @@ export async function splitReplica(
   { workers, others, clock, logger }: SplitDependencies,
 ): Promise<void> {
   let logged = ''
+  /** Retries a step until it succeeds or the parent is gone. */
   const insist = async (step: () => Promise<void>): Promise<void> => {
     while (!isOver()) {
       try {
@@ -59,8 +61,8 @@ export async function splitReplica(
   while (parent.modulus < modulus && !isOver())
     await insist(async () => {
       const child = shard + parent.modulus
-      // An unlisted child was left by a split that a crash interrupted. It is made again, because the parent may have
-      // newer records.
+      // A child that is not in the table was left by a split that a crash interrupted. It is created again, because the
+      // parent may have newer records.
       if (workers.holds(child) && !others.isListed(child)) await workers.drop(child)
       if (isOver()) return
       const isWanted = !workers.holds(child) && !others.isMoving(child)

@@ -20,13 +20,15 @@ export interface Running {
   failures: number
   headBytes: number
   series: number
-  /** For each message with records that the worker has yet to apply: ends its task in `load`. */
+  /**
+   * For each message with records that the worker has yet to apply, the function that ends its task in `WorkerLoad`.
+   */
   readonly applying: (() => void)[]
   /** Set when other workers have taken its place. */
   isRetired: boolean
 }
 
-/** Divides shards among so many workers, whose threads have yet to be started. */
+/** Divides the shards among `count` new workers, whose threads have yet to be started. */
 export function newWorkers(
   shards: ReadonlyMap<number, HeldShard>,
   count: number,

@@ -62,7 +62,9 @@ export class WorkerLoad {
     }
   }
 
-  /** Notes how long a worker has worked on records. Their task also includes the wait behind queries. */
+  /**
+   * Notes how long a worker has spent applying records. The duration of their task also includes waiting for queries.
+   */
   noteApplying(ms: number): void {
     if (this.#window !== null) this.#window.applyingMs += ms
   }
@@ -103,7 +105,7 @@ export class WorkerLoad {
     return nowMs
   }
 
-  /** A single long query causes no calls, so a timer ends the window. */
+  /** During a single long query, nothing calls `#advance`, so a timer has to end the window. */
   #schedule(): void {
     if (this.#tasks.size === 0) {
       this.#timer?.cancel()

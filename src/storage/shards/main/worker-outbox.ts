@@ -18,7 +18,7 @@ const waitBytesMax = 4 << 20
 export const smallBytesMax = 4 << 10
 
 export class WorkerOutbox {
-  /** The records that have been sent. */
+  /** Tracks the records that the worker has been sent and has yet to apply. */
   readonly backlog: RecordBacklog
   readonly #clock: Clock
   readonly #send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void
@@ -50,7 +50,7 @@ export class WorkerOutbox {
 
   /** Defers a record that no caller waits for. */
   defer(record: WorkerRecord): void {
-    // A late deletion would also hit blocks that were backfilled after it.
+    // Deletions are not deferred: applied late, one would also affect blocks that were backfilled after it.
     if (hasDeletions(record.bytes)) return this.add(record, false)
     if (!this.#willHurry) {
       this.#willHurry = true
@@ -90,7 +90,7 @@ export class WorkerOutbox {
     this.backlog.sent(this.#bytes)
     this.#records = []
     this.#bytes = 0
-    // a record with its own buffer is transferred, one in a larger buffer is copied
+    // A record with its own buffer is transferred to the worker, and one within a larger buffer is copied
     const transfer = records.flatMap(({ bytes }) =>
       bytes.byteLength === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : [],
     )
@@ -131,7 +131,7 @@ export class WorkerOutbox {
 
 /** Moves small records into one buffer. */
 function joinSmall(records: readonly WorkerRecord[]): WorkerRecord[] {
-  // Columns in records of the first version are read in place, and must be aligned
+  // Each record begins at a multiple of 8, because columns in records of the first format version are read in place
   const roomOf = ({ bytes: { length } }: WorkerRecord): number => (length > smallBytesMax ? 0 : (length + 7) & ~7)
   const joined = new Uint8Array(records.reduce((sum, record) => sum + roomOf(record), 0))
   let at = 0

@@ -3,12 +3,13 @@
 //
 //   nothing long is running ─▶ threads load their code ─▶ queries pause ─▶ workers are replaced ─▶ earlier appends finish ─▶ queries resume
 //
-// Running queries start again, so that a heavy one gets the new workers. Other requests and streamed responses cannot
-// be repeated, so the change waits for them, and is given up if they take long. It is also given up, and nothing
-// changes, if a snapshot cannot be written.
+// Running queries are restarted, so that a heavy one can use the new workers. Other requests and streamed responses
+// cannot be repeated, so the change waits for them, and is abandoned if they take long. It is also abandoned, and
+// nothing changes, if a snapshot cannot be written.
 //
-// Keeping the old workers for their compiled code would gain nothing: a query takes as long as its slowest worker,
-// which is a new one. Each old one would also have to remove most series from its head, which all its shards share.
+// Keeping the old workers for the sake of their already compiled code would gain nothing: a query takes as long as its
+// slowest worker, which would be a new one. Each old worker would also have to remove most series from its head, which
+// all its shards share.
 import type { Clock } from '../../../core/ports/clock.ts'
 import { hiddenMsMax, type Visibility } from '../shared/isolation.ts'
 import type { StorageWorkers } from './workers.ts'
@@ -18,7 +19,7 @@ export type ResizeDependencies = Readonly<{
   appender: Readonly<{ activeDeletions: number }>
   clock: Clock
   isolation: () => Promise<Visibility>
-  /** Called when queries are paused, so that running ones start again. */
+  /** Called when queries have been paused, which restarts the running ones. */
   onPause?: () => void
 }>
 
@@ -26,7 +27,7 @@ export type ResizeDependencies = Readonly<{
 const drainMs = 1_000
 const pollMs = 10
 
-/** Resolves with null if the number has changed, and otherwise with the reason why it cannot now. */
+/** Resolves with null if the number of workers has changed, and otherwise with the reason why it cannot change now. */
 export async function resizeWorkers(count: number, deps: ResizeDependencies): Promise<string | null> {
   const { workers, appender, clock } = deps
   const busy = 'a long request or response is in progress'
@@ -38,10 +39,10 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
   const resume = workers.queryMemory.pause()
   deps.onPause?.()
   try {
-    // Until the first shard has applied a deletion, the other workers hide its samples in foreign blocks only in their
-    // memory
+    // Deletions must finish too. Until the first shard has applied one, the other workers hide its samples in foreign
+    // blocks only in memory, which new workers would not have
     const isPending = (): boolean => workers.unrepeatable().length > 0 || appender.activeDeletions > 0
-    // `replace` must begin in the turn in which nothing is pending
+    // `replace` must begin in the same turn of the event loop in which `isPending` was false
     for (const endMs = clock.monotonicMs() + drainMs; isPending(); await clock.sleep(pollMs))
       if (clock.monotonicMs() >= endMs) return busy
     const refusal = await workers.replace(count)
@@ -54,8 +55,8 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
 }
 
 /**
- * The new workers cannot hide samples from their snapshots, so queries must not begin while an append is only partly in
- * there.
+ * Waits until the appends that are unfinished now have finished. The new workers cannot hide samples that they loaded
+ * from snapshots, so a query would otherwise see parts of such appends.
  */
 async function finishAppends({ clock, isolation }: ResizeDependencies): Promise<void> {
   const before = new Map((await isolation()).isolation.map(({ publisher, sequences }) => [publisher, sequences]))

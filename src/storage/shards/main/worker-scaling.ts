@@ -16,7 +16,7 @@ export type ScalingDependencies = ResizeDependencies &
     remember: (workers: number) => void
   }>
 
-/** While the workers have no tasks, only this timer can reduce them. */
+/** While the workers are idle, no load is reported, so only this timer can reduce their number. */
 const checkEveryMs = 60_000
 const retryMs = { first: 2_000, max: 300_000 }
 
@@ -37,8 +37,8 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
 
     state = 'resizing'
     let waitMs = Math.min(retryMs.max, retryMs.first * 2 ** failures)
-    // An attempt that pauses queries makes them start again. The next attempt then waits as long as possible, so that a
-    // long query can finish
+    // An attempt that pauses queries restarts them. If it then fails, the next attempt is delayed by the maximum, so
+    // that a long query can finish
     const isDone = await resize(demand.wanted, demand.reason, { ...deps, onPause: () => (waitMs = retryMs.max) })
     failures = isDone ? 0 : failures + 1
     retryAtMs = isDone ? -Infinity : clock.monotonicMs() + waitMs
@@ -48,7 +48,7 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
 
   workers.load.listen(deps.cpuMs, (window) => {
     if (state === 'ready') demand.noteLoad(window, workers.count, limits(), clock.monotonicMs())
-    // Not at once, because the caller is in the middle of sending a request or handling a response
+    // Deferred, because the caller is in the middle of sending a request or handling a response
     queueMicrotask(() => void check())
   })
   const stopTimer = every(clock, checkEveryMs, () => void check())
@@ -58,7 +58,9 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
   }
 }
 
-/** For fault tests: changes the number again and again, whatever the load. Returns a function that stops it. */
+/**
+ * For fault tests: changes the number of workers periodically, whatever the load. Returns a function that stops this.
+ */
 export function cycleWorkers(deps: ScalingDependencies, everyMs: number): () => void {
   let isResizing = false
   return every(deps.clock, everyMs, () => {

@@ -27,7 +27,7 @@ export type WorkersOptions = Readonly<{
   /** Measures how far the process is below its memory limit. */
   freeBytes?: (() => number) | undefined
   workers: number
-  /** The most that there can be later. Default: `workers`. */
+  /** The maximum number of workers after a resize. Default: `workers`. */
   workersMax?: number
   /** The shards to open at startup. Default: all. */
   held?: readonly number[]

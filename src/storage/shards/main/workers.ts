@@ -208,7 +208,7 @@ export class StorageWorkers {
     )
   }
 
-  /** Loads the code for so many workers. Resolves with a function that ends the threads that were not used. */
+  /** Starts threads that load the code for `count` workers. Resolves with a function that ends the unused ones. */
   async prepare(count: number): Promise<() => void> {
     const { compute, entry } = this.#options
     return (await compute.prepare?.(entry, count)) ?? (() => {})
@@ -234,7 +234,8 @@ export class StorageWorkers {
   }
 
   /**
-   * Stops sending records, and has every shard saved. If one is not, the workers continue, and the reason is returned.
+   * Stops sending records, and makes the workers save all shards. If that fails, the workers continue, and the reason
+   * is returned.
    */
   async #handOver(): Promise<HandedOver[] | string> {
     // Kept to detect a worker that crashes during the handover
@@ -377,7 +378,7 @@ export class StorageWorkers {
   /**
    * Opens another shard from its directory. Resolves when the shard has caught up.
    * @param inLog the first offset of the log at whose start an empty shard begins. A shard's original log starts at 1.
-   * @param modulus the least modulus that the shard gets; an empty shard has no snapshot to take it from.
+   * @param modulus the minimum modulus of the shard. It is needed for an empty shard, which has no snapshot with one.
    */
   async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
     while (this.#replacing !== null) await this.#replacing
@@ -421,7 +422,7 @@ export class StorageWorkers {
     await gone
   }
 
-  /** Lets a replica that stands still find out again where it continues, as after a restart. */
+  /** Makes a replica that has stopped following its log determine again where it continues, as after a restart. */
   async followAgain(shard: number): Promise<void> {
     while (this.#replacing !== null) await this.#replacing
     await this.#feeder.followAgain(this.#workerOf(shard), shard)
@@ -662,7 +663,7 @@ export class StorageWorkers {
     await this.requestAll(operations.setBlockOptions, blocks)
   }
 
-  /** @param capacity that of all workers together. */
+  /** @param capacity the number of exemplars for all workers together. */
   async resizeExemplars(capacity: number): Promise<void> {
     this.#options = { ...this.#options, setup: { ...this.#options.setup, exemplarsMax: capacity } }
     await this.#whenReplaced(() =>

@@ -1,6 +1,6 @@
 // The appender's part of the series limits. Only a shard can tell whether a series is new, so the appender puts the
-// limits into each record that announces series, and learns from the acks which were refused. It drops their further
-// samples itself, until their writer releases them and opens them again.
+// limits into each record that announces series, and learns from the acks which series were refused. The appender then
+// drops further samples of those series itself, until their scrape or sender releases and reopens them.
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { SampleBatch, SeriesHandle } from '../../../core/model/appender.ts'
 import { labelBytes, labelEnd } from '../../../core/model/label-bytes.ts'
@@ -14,7 +14,7 @@ import type { BatchLimits } from '../../../../protocols/bus/batch-parts.ts'
 import type { Refusal } from '../shared/refusals.ts'
 import type { PendingAppend } from './pending-append.ts'
 
-/** The samples of this node that a limit has refused, and when it last did. */
+/** How many samples of this node a limit has refused, and when it last refused one. */
 export type LimitRefusals = { cause: LimitCause; samples: number; lastMs: number }
 
 const exempt = 0
@@ -48,9 +48,13 @@ export class WriterLimits {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #shardBits: number
   /**
-   * By handle: `exempt`; or the sequence number of the first record that can concern the series, since an earlier
-   * series may have had the same handle; or, for a refused series, the negative number of the cause. A busy writer
-   * passes 2^32 records within a year.
+   * The state of each series, by handle:
+   * - `exempt` (0): limits do not apply.
+   * - Positive: the sequence of the record that announces the series. Refusals in earlier records are ignored, because
+   * they concern an earlier series with the same handle.
+   * - Negative: the series is refused, and this is the negated id of the cause in `#causes`.
+   *
+   * These are floats, because a busy writer passes 2^32 records within a year.
    */
   #states = new Float64Array(0)
   readonly #causes = new CauseTable<LimitRefusals>()
@@ -70,7 +74,7 @@ export class WriterLimits {
     return ((ref << this.#shardBits) | (shard & ((1 << this.#shardBits) - 1))) >>> 0
   }
 
-  /** @param sequence that of the record that announces the series. */
+  /** @param sequence the sequence of the record that announces the series. */
   opened(handle: SeriesHandle, sequence: number, isExempt: boolean): void {
     if (handle >= this.#states.length) {
       if (isExempt) return
@@ -99,7 +103,7 @@ export class WriterLimits {
 
   /**
    * Notes a sample that a shard has refused in the record `sequence`.
-   * @param append undefined if it no longer waits for the ack.
+   * @param append the append that the sample belongs to; undefined if it no longer waits for the ack.
    */
   refused(
     shard: number,

@@ -5,7 +5,7 @@
 export interface Backlog {
   /** Whether records from before the newest bases are retained. */
   readonly isBehind: boolean
-  /** Whether a limit has cost unsent samples within the last day. */
+  /** Whether a size or age limit has caused unsent samples to be dropped within the last day. */
   readonly hasDroppedRecently: boolean
   /** The size of the bases on disk. */
   baseBytes(): number
@@ -13,6 +13,6 @@ export interface Backlog {
   addBases(nowMs: number): Promise<void>
   /** For each shard, the offset of the newest base that was added by `untilMs`: `dropOldest` can release up to it. */
   droppableOffsets(untilMs: number): number[]
-  /** Releases the log up to the next bases, sent or not. Returns false if none were added by `untilMs`. */
+  /** Releases the log up to the next bases, even if it is unsent. Returns false if no base was added by `untilMs`. */
   dropOldest(untilMs: number): Promise<boolean>
 }

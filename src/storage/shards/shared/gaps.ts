@@ -13,7 +13,7 @@ export type GapsOptions = Readonly<{
    */
   needsWholeRange?: boolean
   /**
-   * A rule accepts an in-sync replica that may lack the samples of nodes that are gone
+   * Whether a rule is reading. Rules accept an in-sync replica that may lack the samples of nodes that are gone
    * (src/replication/reading/hive-view.ts).
    */
   isOfRule?: boolean
@@ -101,7 +101,7 @@ export class Gaps {
     this.#stale.add(shard)
   }
 
-  /** No replica that responds has all samples of this range. */
+  /** No responding replica has all samples in the time range of this loss. */
   lacksSpan(loss: Loss): void {
     this.#losses.push(loss)
   }

@@ -1,10 +1,13 @@
-// What storage workers pass on to those that replace them, because it is not on the disk.
+// The in-memory state that storage workers pass on to the workers that replace them.
 import { smallest } from '../../../core/base/extremes.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 
 export type InheritedState = Readonly<{ queried: QueriedState; scrub: ScrubState }>
 
-/** `waitMs` is 0 while a pass is in progress. `verified` has the blocks that it, or else the last pass, has read. */
+/**
+ * `waitMs` is the time until the next pass of the scrub, or 0 during a pass. `verified` has the blocks that the current
+ * pass, or else the last one, has read.
+ */
 export type ScrubState = Readonly<{ waitMs: number; verified: readonly string[] }>
 
 /** The metrics and selectors that have been read, with the time of the last read; see ../worker/queried-metrics.ts. */

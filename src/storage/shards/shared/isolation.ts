@@ -13,17 +13,17 @@ import type { HiddenAppends } from '../../../../protocols/bus/append-report.ts'
 import type { SpooledId } from '../../../../protocols/bus/peer-message.ts'
 import type { NodeId } from '../../../core/model/ids.ts'
 
-/** What a query must not see, for each publisher (a node's appender). Nothing is hidden of unlisted publishers. */
+/** What a query must not see, for each publisher (a node's appender). Nothing is hidden for unlisted publishers. */
 export type Isolation = readonly HiddenAppends[]
 
 /**
- * How long a sample can be hidden after it was applied. So a shard that hangs delays the samples of the others only
- * briefly.
+ * The maximum time for which a sample is hidden after it was applied. A shard that hangs therefore delays the samples
+ * of other shards only briefly.
  */
 export const hiddenMsMax = 5_000
 /**
- * In a hive, an append may wait five seconds for an ack, and a query as long again for a replica, before either takes
- * another route.
+ * The same limit in a hive. It is higher, because an append may wait five seconds for an ack, and a query another five
+ * for a replica, before either falls back to another route.
  */
 export const hiveHiddenMsMax = 15_000
 
@@ -38,7 +38,9 @@ export type ReadIndex = Readonly<{
   leaders: readonly (number | undefined)[]
 }>
 
-/** For each node that has responded: its newest records that it has acknowledged, and that replicas may lack. */
+/**
+ * For each node that has responded: the newest records whose writes it has acknowledged, and that replicas may lack.
+ */
 export type UnappliedByNode = ReadonlyMap<NodeId, readonly SpooledId[]>
 
 /** What a query of a hive must see. Only a healthy hive has an `index`. */

@@ -14,7 +14,7 @@ import { equals, type Matcher } from '../../../core/model/matcher.ts'
 
 export type RequestedDeletion = DeletionRequest & Readonly<{ matchers: readonly Matcher[] }>
 
-/** The times of a deletion that deletes nothing, in any release. */
+/** Times with which a deletion deletes nothing, also when an older release applies it. */
 const emptyRange = { startMs: Number.MIN_SAFE_INTEGER, endMs: Number.MIN_SAFE_INTEGER, arrivedBeforeMs: -Infinity }
 
 export function requestsOf(deletions: readonly BatchDeletion[]): RequestedDeletion[] {

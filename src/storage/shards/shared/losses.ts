@@ -36,8 +36,8 @@ export function spanOf({ minTime, maxTime }: Readonly<{ minTime: number; maxTime
 }
 
 /**
- * The times whose samples a request to a storage worker reads; [] for other requests, and for a query that has yet to
- * be planned.
+ * The time ranges whose samples a request to a storage worker reads. Empty for requests that read no samples, and for a
+ * query that has yet to be planned.
  */
 export function spansOf(operation: string, request: unknown): readonly TimeSpan[] {
   if (operation === 'runLeaves') return (request as Readonly<{ leaves: readonly TimeSpan[] }>).leaves

@@ -11,7 +11,7 @@ import { corrupt, damagedFileOf } from '../../tsdb/block/corrupt.ts'
 import { olderFields, olderProgress, withLedger, type AnyManifest } from './older-manifests.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 
-/** `source` is one of the block's sources, by which a block that was compacted from it is recognized. */
+/** `source` is one of the block's compaction sources. It identifies the block's successor after a compaction. */
 export type ListedBlock = TimeSpan & Readonly<{ ulid: string; source: string }>
 export type StoredLoss = Omit<Loss, 'shard' | 'isCovered'> &
   Pick<ForeignBlock, 'arrivedMs'> &
@@ -22,24 +22,28 @@ export type StoredLoss = Omit<Loss, 'shard' | 'isCovered'> &
     deletions: readonly BatchDeletion[]
   }>
 /**
- * `offset` is that of its record; Infinity if a crash and the loss of the log have taken that record from the replica.
+ * A deletion with the offset of its record. The offset is Infinity if the replica no longer has that record, because of
+ * a crash together with the loss of the log.
  */
 export type LedgerEntry = BatchDeletion & Readonly<{ offset: number }>
 
-/** Blocks that have come from elsewhere at about the same time, and wait for the delay of retention rules. */
+/**
+ * Blocks from a join, backfill, import or restore that arrived at about the same time, and wait together for the delay
+ * of retention rules.
+ */
 export type BlockArrival = TimeSpan &
   Readonly<{
     /** One source of each block. */
     sources: readonly string[]
-    /** The digest of the rules of which its notice has told, and for how long. Null until the notice is shown. */
+    /** The digest of the rules that the arrival's notice has announced, and for how long. Null until it is shown. */
     announced: Readonly<{ rules: string; waitedMs: number }> | null
-    /** The part of the delay that has passed since its first block. */
+    /** The part of the delay that has passed since the first block arrived. */
     ageMs: number
-    /** Whether further blocks may join it, which begins its delay again. */
+    /** Whether further blocks may join this arrival, which restarts its delay. */
     isOpen: boolean
   }>
 
-/** Says that the notice of these rules has been shown for another `passedMs`. `rules` is their digest. */
+/** Reports that the notice about the rules with the digest `rules` has been shown for a further `passedMs`. */
 export type Announcement = Readonly<{ rules: string; delayMs: number; passedMs: number }>
 
 export type Manifest = Readonly<{

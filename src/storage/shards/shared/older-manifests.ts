@@ -1,7 +1,10 @@
-// Release 0.3 has no ledger, but a list of deletions for each loss, and one for imports. It requires these lists in the
-// manifests that it copies during an upgrade, so they stay in the file, and are empty unless it has filled them.
-// Up to that release, `deletedUntil` was a file of its own beside the manifest, which copies of a replica still
-// include.
+// Compatibility of manifests with release 0.3.
+//
+// That release has no ledger, but a list of deletions for each loss, and one for imports. It requires these lists in
+// the manifests that it copies during an upgrade, so they stay in the file. They are empty unless 0.3 has filled them.
+//
+// Up to that release, `deletedUntil` was stored in a separate file, `deletions`, beside the manifest. Transfers of a
+// replica still include that file.
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import type { CopiedFile } from '../../../../protocols/bus/peer-message.ts'
 import { count, object } from '../../../core/base/shape.ts'
@@ -46,7 +49,7 @@ export function removeOlderProgress(disk: Disk, directory: string): void {
   disk.syncDirectory(directory)
 }
 
-/** Adds the file to the directory of a transfer. */
+/** Writes the file `deletions` into the directory of a transfer, and returns its entry for the list of files. */
 export function offerOlderProgress(disk: Disk, directory: string, offset: number): CopiedFile[] {
   if (offset === 0) return []
   const name = 'shard/deletions'

@@ -89,7 +89,7 @@ export type SeriesColumns = Readonly<{
   times: Float64Array
   values: Float64Array
   histograms: readonly (Histogram | null)[] | null
-  /** Undefined if none is known. */
+  /** Undefined if no start time is known. */
   startTimes?: Float64Array
 }>
 /** `bytesMax` 0 = no limit. */
@@ -126,7 +126,10 @@ export interface Operation<Q, A> {
   readonly shape?: (request: Q) => A
 }
 
-/** A read of this node's replicas. `verify` must follow it, and throws UNAVAILABLE if they have changed meanwhile. */
+/**
+ * A read of this node's replicas. `verify` must be called after the read, and throws UNAVAILABLE if the replicas have
+ * changed meanwhile.
+ */
 export type LocalRead = Readonly<{ shards: readonly number[]; verify(): Promise<void> }>
 
 /** Everything that stores series: the storage workers of this node, or those of all nodes of a hive. */
@@ -146,7 +149,10 @@ export interface SeriesHolders {
   holdsAll?(): boolean
   /** In a hive: whether all members have a capability. */
   supports?(capability: Capability): boolean
-  /** In a hive: waits until this node alone can answer a query. Resolves with null if that is in doubt. */
+  /**
+   * In a hive: waits until this node can serve a query from its own replicas alone. Resolves with null if it cannot be
+   * sure of that.
+   */
   prepareLocal?(visibility: Visibility): Promise<LocalRead | null>
   /**
    * In a hive: this node's part of a read index, the offsets that replicas must have applied before they serve a query.
@@ -168,7 +174,7 @@ export function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string :
 
 export type ArrivalsResponse = Readonly<{
   waiting: readonly Pick<BlockArrival, 'startMs' | 'endMs' | 'announced'>[]
-  /** The foreign blocks that the worker manages, and that do not wait. */
+  /** The foreign blocks that the worker manages and that are not waiting for the delay of retention rules. */
   settledForeignBlocks: readonly string[]
 }>
 
@@ -291,13 +297,13 @@ export const operations = {
   startRewrite: operation<Rewrite, null>('startRewrite'),
   /** Begins to look for samples before the cutoffs of retention rules. */
   startExpiryCheck: operation<null, null>('startExpiryCheck'),
-  /** What has become of the last `startRewrite` or `startExpiryCheck`. */
+  /** The state of the last `startRewrite` or `startExpiryCheck`. */
   rewriteState: operation<null, RewriteState>('rewriteState'),
-  /** The worker's blocks that may have such samples. */
+  /** The worker's blocks that may have samples before the cutoffs of retention rules. */
   expiringBlocks: operation<null, readonly BlockMeta[]>('expiringBlocks'),
-  /** Deletes a block if it has only such samples, and responds whether it has done so. */
+  /** Deletes a block if all its samples are before these cutoffs. Returns whether it was deleted. */
   dropExpiredBlock: operation<Readonly<{ ulid: string }>, boolean>('dropExpiredBlock'),
-  /** Counts the delay of the blocks that have arrived from elsewhere; with null, only reports them. */
+  /** Advances the delay of the blocks that have arrived from elsewhere, and reports them. With null, only reports. */
   countArrivals: operation<Announcement | null, ArrivalsResponse>('countArrivals'),
   /** The disk space of each of the worker's shards. */
   replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
@@ -315,7 +321,9 @@ export const operations = {
   writeWindow: operation<Readonly<{ directory: string; startMs: number; endMs: number }>, string | null>('writeWindow'),
   /** Deletes the blocks with these ULIDs, which exceed the retention time or size. */
   dropBlocks: operation<Readonly<{ beyondTime: readonly string[]; beyondSize: readonly string[] }>, null>('dropBlocks'),
-  /** Adds the tombstones in the directory `from`, which are those of another node's copy, to a foreign block. */
+  /**
+   * Adds tombstones to a foreign block. The directory `from` has the tombstones of another node's copy of the block.
+   */
   mergeTombstones: operation<Readonly<{ ulid: string; from: string }>, null>('mergeTombstones'),
   cleanTombstones: operation<null, null>('cleanTombstones'),
 } as const

@@ -1,6 +1,6 @@
-// Reads and writes origin/server.json, which comes with snapshots, backups and sealed blocks. It has what the blocks do
-// not say about their storage: its external labels, id and deletions. A restored storage needs the labels to find its
-// blocks in a bucket, and the deletions because the bucket may still have the deleted samples.
+// Reads and writes origin/server.json, which comes with snapshots, backups and sealed blocks. It records what the
+// blocks do not say about their storage: its external labels, id and deletions. A restored storage needs the labels to
+// find its blocks in a bucket, and the deletions because the bucket may still have the deleted samples.
 //
 // A new storage moves the folder origin/ into promhive/. An existing storage ignores the folder, because blocks that
 // are copied into its directory must not cause deletions in its own bucket.

@@ -12,8 +12,8 @@ export function successorOf(id: number, known: ReadonlyMap<number, unknown>): nu
 }
 
 /**
- * Whether a new publisher ends an earlier one. Node 0 is a node outside a hive, so no other publisher writes at the
- * same time.
+ * Whether the new publisher `id` supersedes an earlier one. It does if both are of the same node, or if either is of
+ * node 0: a node outside a hive never writes at the same time as another publisher.
  */
 export function replaces(id: number, earlier: number): boolean {
   const node = Math.floor(id / publisherEpochs)

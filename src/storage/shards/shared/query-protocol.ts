@@ -159,8 +159,9 @@ export type LeavesRequest = Readonly<{
 }>
 
 /**
- * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and bytes cost them far
- * less than many small columns. Results with `coverage` (how far samples fill each step's window) are never encoded.
+ * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and one buffer costs them
+ * far less than many small columns. Results with `coverage` (how far samples fill each step's window) are never
+ * encoded.
  */
 export type LeavesResponse = readonly ReportedLeafResult[] | Uint8Array
 
@@ -204,8 +205,8 @@ export type RemoteColumns = Readonly<{
 }>
 
 /**
- * A leaf's results from the bucket. They replace the storage's results at the steps that are marked with 1, and may add
- * series.
+ * A leaf's results from the bucket. They replace the storage's results at the steps for which `steps` has a 1, and may
+ * add series.
  */
 export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly PackedLeafResult[] }>
 
@@ -233,7 +234,7 @@ export type StageResponse =
     }>
   | Readonly<{ kind: 'answer'; answer: FinalResponse }>
 
-/** The responses that are not encoded. */
+/** Selects the responses that are not encoded as MessagePack. */
 export function plainResults(responses: readonly LeavesResponse[]): (readonly ReportedLeafResult[])[] {
   return responses.flatMap((response) => (response instanceof Uint8Array ? [] : [response]))
 }

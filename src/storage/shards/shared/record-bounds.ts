@@ -20,8 +20,8 @@ export type Bounds = Readonly<{
   setBackToMs: number
 }>
 /**
- * The shard may be this far ahead of a record's time through clock skew alone. Any more means that a clock was set
- * back.
+ * A shard's newest sample may be this far ahead of a record's time through clock skew alone. A larger lead means that a
+ * clock was set back.
  */
 const clocksApartMsMax = 10_000
 /**
@@ -47,8 +47,8 @@ export function mayHaveLate(batch: WriteBatch, { setBackToMs }: Bounds): boolean
 }
 
 /**
- * Whether an entry may be part of the backlog of a tenant or an HA pair. The bound follows the clock, which other
- * senders cannot move.
+ * Whether an entry may belong to the backlog of a tenant or an HA pair, which is accepted although it is late. The
+ * bound for that follows the clock instead of the shard's newest sample, so that other senders cannot move it.
  */
 export function mayBeBacklog(
   { origins, appendedMs }: WriteBatch,

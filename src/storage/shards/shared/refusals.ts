@@ -19,13 +19,13 @@ export const unannounced = 18
  */
 export const superseded = 19
 /**
- * Precedes the first sample that a limit refuses. The length of the cause's JSON takes the index's place, and the JSON
- * follows.
+ * The code of an entry that describes a limit's cause, and precedes the first sample refused for that cause. The entry
+ * has the length of the cause's JSON in place of an index, and the JSON follows.
  */
 const describesCause = 20
 /**
- * Outcome of samples whose series a limit has refused. Their code is this plus the number of their cause in the ack;
- * the ref follows.
+ * The outcome of samples whose series a limit has refused. In the list, their code is this value plus the number of
+ * their cause within the ack, and is followed by the ref.
  */
 export const overLimit = 32
 const detailWords = 6
@@ -137,7 +137,7 @@ export function readRefusals(
   }
 }
 
-/** The epoch of the incarnation because of which a record was refused; 0 if it was applied. */
+/** If a record was refused because its publisher is superseded: the epoch of the newer publisher. Otherwise 0. */
 export function supersededBy(refusals: Uint32Array | null): number {
   return refusals?.[1] === superseded ? refusals[0]! : 0
 }

@@ -25,8 +25,8 @@ export type Extraction = Readonly<{
   mayBeDense?: boolean
 }>
 /**
- * An extracted block that repairs the loss `id`. `path` is null if the source has no samples. `rest` is the range that
- * the source may lack too.
+ * An extracted block that repairs the loss `id`. `path` is null if the source has no samples. `rest` is the range in
+ * which the source may lack samples too; null if there is none.
  */
 export type Installation = Readonly<{ shard: number; id: string; path: string | null; rest: TimeSpan | null }>
 /** The request of `importSizes`. `shards` is the number of shards in the hive. `directory` is for temporary files. */
@@ -38,7 +38,7 @@ export const repairOperations = {
   /** Checks all files of a shard, or of all shards. Damage becomes losses. */
   scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
   summary: operation<OfShard, ReplicaSummary | null>('summary'),
-  /** Leaves out the samples before `cutoffs`. */
+  /** Counts a shard's samples in a time range, without those before `cutoffs`. */
   countSamples: operation<OfShard & Readonly<{ span: TimeSpan; cutoffs?: Cutoffs }>, number | null>('countSamples'),
   importSizes: operation<Measurement, readonly (readonly [key: string, sizes: ImportSizes])[]>('importSizes'),
   addLoss: operation<OfShard & Readonly<{ id?: string; span: TimeSpan; cause: string }>, null>('addLoss'),
@@ -47,7 +47,10 @@ export const repairOperations = {
   /** Like `extract`, from the foreign block with this key. */
   extractForeign: operation<Extraction & Readonly<{ key: string }>, readonly TimeSpan[]>('extractForeign'),
   install: operation<Installation, null>('install'),
-  /** Adds the samples of a replica's head to its blocks, which outlast it. `directory` is for temporary files. */
+  /**
+   * Writes the samples of a replica's head to its blocks, so that they survive without the head. `directory` is for
+   * temporary files.
+   */
   saveHead: operation<OfShard & Readonly<{ directory: string }>, null>('saveHead'),
   /** Ends losses that no longer matter, because retention has passed them. */
   endLosses: operation<readonly Loss[], null>('endLosses'),
@@ -61,7 +64,7 @@ export const repairOperations = {
     'imports',
   ),
   /**
-   * Links a foreign block under a new name, in the state in which it has arrived. Returns that name; null if the block
+   * Links a foreign block under a new name, in the state in which it arrived. Returns the new name; null if the block
    * is gone or cannot be opened.
    */
   linkAsNew: operation<Readonly<{ ulid: string }>, string | null>('linkAsNew'),

@@ -1,5 +1,4 @@
-// The operations by which a node asks its own storage workers what takes the space of its disk, and which metrics are
-// read.
+// The operations by which a node asks its own storage workers what occupies its disk, and which metrics are queried.
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { BlockParts } from '../../tsdb/sampling/block-groups.ts'
 import type { BlockSample, SampleOptions } from '../../tsdb/sampling/block-sample.ts'
@@ -9,7 +8,7 @@ import type { HeadParts } from '../../tsdb/sampling/head-groups.ts'
 import { operation } from './operations.ts'
 
 export type WorkerUsage = Readonly<{
-  /** With the sizes that retention counts. */
+  /** The worker's blocks, with their sizes as retention counts them. */
   blocks: readonly BlockFacts[]
   headBytes: number
   /** Infinity if the head is empty. */
@@ -21,19 +20,22 @@ export type RecentUse = Readonly<{
   present: readonly string[]
   /** The metrics that were read, each with the wall time of its last read. */
   names: readonly Readonly<{ name: string; atMs: number }>[]
-  /** The patterns for names that were read. They may also match metrics that have left the head. */
+  /**
+   * The matchers on metric names, such as regular expressions, that were read. They may also match metrics that have
+   * left the head.
+   */
   patterns: readonly Readonly<{ matchers: readonly Matcher[]; atMs: number }>[]
   /** Whether there were more reads than the worker can remember. */
   lostReads: boolean
 }>
 
 export const usageOperations = {
-  /** The reads at or after a wall time. */
+  /** Returns the reads that happened at or after the wall time `fromMs`. */
   recentUse: operation<Readonly<{ fromMs: number }>, RecentUse>('recentUse'),
   usage: operation<null, WorkerUsage>('usage'),
   /** Null if the worker does not manage the block, or if it is damaged or gone. */
   sampleBlock: operation<SampleOptions & Readonly<{ ulid: string }>, BlockSample | null>('sampleBlock'),
-  /** Null in the same cases. */
+  /** Null in the same cases as for `sampleBlock`. */
   blockGroups: operation<GroupOptions & Readonly<{ ulid: string }>, BlockParts | null>('blockGroups'),
   headGroups: operation<GroupOptions & Readonly<{ nowMs: number }>, HeadParts>('headGroups'),
 } as const

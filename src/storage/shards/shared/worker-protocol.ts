@@ -41,8 +41,8 @@ export type WorkerSetup = Readonly<{
    */
   salt?: string | undefined
   /**
-   * Missing without a file of retention rules. Otherwise whether their delay begins with this start, or continues from
-   * a record.
+   * Undefined without a file of retention rules. Otherwise says whether the rules' delay begins with this start, or
+   * continues from an earlier run.
    */
   ruleDelay?: 'begins' | 'continues' | undefined
   samplesPerChunk: number
@@ -100,12 +100,13 @@ export type BlockOptions = Readonly<{
   floatEncoding?: FloatEncoding
   /** Whether native histograms always use the encodings with start times. Default: only where start times are known. */
   histogramStarts?: boolean
-  /** The times of the retention rules that shorten the retention. Default: none. */
+  /** The retention times of the rules that keep samples for less than the general retention. Default: none. */
   ruleTimesMs?: readonly number[]
-  /** What retention rules remove. Default: null, which means that they do not act. */
+  /** The times before which retention rules remove samples. Default: null, which means that the rules do not act. */
   cutoffs?: Cutoffs | null
   /**
-   * For the workers that only read foreign blocks: those that do not wait for the delay of the rules. Default: none.
+   * The foreign blocks that are not waiting for the delay of the rules. Only workers that read foreign blocks without
+   * managing them need this. Default: none.
    */
   settledForeignBlocks?: readonly string[]
 }>
@@ -140,7 +141,7 @@ export type WorkerRecord = Readonly<{
   bytes: Uint8Array
 }>
 
-/** `formerLog`: a new partial replica skips the logs before the current one. `replaced` follows. */
+/** `formerLog`: a new partial replica skips the logs before the current one. A message `replaced` follows that skip. */
 export type SkipCause = 'damage' | 'partialReplica' | 'formerLog'
 
 export type ToWorker =
@@ -150,7 +151,7 @@ export type ToWorker =
    * them.
    */
   | Readonly<{ kind: 'skip'; shard: number; until: number; cause: SkipCause }>
-  /** In a hive: the log no longer has the shard's next record, so the replica stands still until it is replaced. */
+  /** In a hive: the log no longer has the shard's next record, so the replica applies nothing until it is replaced. */
   | Readonly<{ kind: 'stalled'; shard: number }>
   /** The log has lost records that the shard has applied: new records get the offsets after `last`. */
   | Readonly<{ kind: 'regressed'; shard: number; last: number }>
@@ -261,7 +262,7 @@ export type WorkerStatus = Readonly<{
   /** Counts of samples by their outcome, indexed as in counts.ts. */
   totals: readonly number[]
   histogramsAppended: number
-  /** Of HA pairs: samples that were dropped as duplicates, and how often a series has changed its replica. */
+  /** For HA pairs: the samples that were dropped as duplicates, and how often a series switched between the servers. */
   replicaDuplicates: number
   replicaChanges: number
   headMemory: HeadMemory
@@ -288,7 +289,7 @@ export type WorkerStatus = Readonly<{
   since?: Readonly<{ oldestMs: number; ledger: readonly LedgerEntry[] }>
   /** The offset of each shard's last applied record. */
   applied: readonly Readonly<{ shard: number; applied: number }>[]
-  /** The number of damaged files without a metric of their own. */
+  /** The number of damaged files that no other metric counts. */
   filesDamaged: number
   families: readonly MetricFamily[]
 }>

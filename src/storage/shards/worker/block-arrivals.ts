@@ -1,9 +1,10 @@
-// Records which blocks have arrived from elsewhere, so that retention rules leave them alone for one delay
-// (docs/internals/retention-rules.md#arrivals). The record is part of each shard's manifest, which copies and splits of
-// a replica inherit. It names blocks by their sources, which merges and rewrites keep.
+// Records which blocks have arrived from elsewhere (a join, backfill, import or restore), so that retention rules leave
+// them alone for one delay (docs/internals/retention-rules.md#arrivals). An arrival is a group of blocks that wait
+// together. Arrivals are stored in each shard's manifest, which copies and splits of a replica inherit. They identify
+// blocks by their compaction sources, which merges and rewrites preserve.
 //
-// In a hive, every such block is imported. A single server simply finds them in its directory, so its manifests also
-// list the blocks that it knows. Foreign blocks count as those of shard 0.
+// In a hive, every such block is imported, which reports it. A single server simply finds them in its directory, so its
+// manifests also list the blocks that it knows (`knownBlocks`). Foreign blocks count as those of shard 0.
 import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -22,8 +23,8 @@ export type BlockArrivalsDependencies = Readonly<{
 }>
 
 /**
- * Blocks that arrive within this share of the delay wait together, and can be merged. Without an end, a backfill that
- * is repeated every day would keep its first samples for ever.
+ * An arrival accepts further blocks for this share of the delay. Its blocks wait together, and can be merged. Each new
+ * block restarts the delay, so without this limit a daily backfill would keep its first samples for ever.
  */
 const openShare = 0.1
 
@@ -39,13 +40,16 @@ export class BlockArrivals {
     return [...this.#deps.shards.keys()].flatMap((shard) => this.#of(shard))
   }
 
-  /** Whether retention rules must leave a block alone that this worker manages. */
+  /** Whether retention rules must leave a block alone. Only for blocks that this worker manages. */
   isWaiting(meta: BlockMeta): boolean {
     if (this.#deps.setup.hive !== undefined && isForeign(meta)) return true
     return this.#isUnlisted(meta) || this.#of(shardOf(meta)).some((arrival) => this.#includes(arrival, meta))
   }
 
-  /** Equal for blocks whose delays end together. Merging others would prolong a delay, or cut it short. */
+  /**
+   * A key that is equal for blocks whose delays end together. Only such blocks may be merged: merging others would
+   * prolong or shorten a delay.
+   */
   groupOf(meta: BlockMeta): string {
     if (this.#isUnlisted(meta)) return meta.ulid
     return this.#of(shardOf(meta))
@@ -53,7 +57,7 @@ export class BlockArrivals {
       .join('')
   }
 
-  /** Whether blocks of this block's shard and time wait. */
+  /** Whether an arrival of this block's shard overlaps its time range. */
   overlap(meta: BlockMeta): boolean {
     return this.#of(shardOf(meta)).some((arrival) => overlaps(arrival, spanOf(meta)))
   }
@@ -76,26 +80,27 @@ export class BlockArrivals {
   }
 
   /**
-   * Makes a block wait with the arrivals of its time, because it may have their samples under another source. Returns
-   * whether there are any. The caller saves the manifest.
+   * Adds a block to the arrivals that overlap its time range, because it may have their samples under another source.
+   * Returns whether there are such arrivals. The caller saves the manifest.
    */
   share(meta: BlockMeta): boolean {
     this.#extend(meta, (arrival) => overlaps(arrival, spanOf(meta)))
     return this.overlap(meta)
   }
 
-  /** Takes note of a block that this worker has written. @param parents those that are open. */
+  /** Registers a block that this worker has written. @param parents those of its parents that are open. */
   written(meta: BlockMeta, parents: readonly BlockMeta[]): void {
     const { manifests } = this.#deps
     const shard = shardOf(meta)
     const { knownBlocks } = manifests.of(shard)
     if (knownBlocks !== undefined) manifests.change(shard, { knownBlocks: [...knownBlocks, meta.ulid] })
-    // The rest of a damaged block has a new source
+    // A block inherits the arrivals of its parents. Usually its sources do that, but a rewritten damaged block has new
+    // ones
     const hasInherited = this.#extend(meta, (arrival) => parents.some((parent) => this.#includes(arrival, parent)))
     if (hasInherited || knownBlocks !== undefined) manifests.save(shard)
   }
 
-  /** Takes a block out of its arrival: the replay shows that the shard has cut it, just before a crash. */
+  /** Removes a block from its arrival, when the replay shows that the shard itself cut it just before a crash. */
   recognize(meta: BlockMeta): void {
     const arrivals = this.#of(shardOf(meta))
     if (!arrivals.some(({ sources }) => this.#setOf(sources).has(meta.ulid))) return
@@ -107,7 +112,8 @@ export class BlockArrivals {
   }
 
   /**
-   * A block that is copied back from a snapshot then counts as new. The caller saves the manifest, or a reload does.
+   * Forgets a deleted block, so that it counts as new if it is copied back from a snapshot. The caller or the next
+   * reload saves the manifest.
    */
   removed(meta: BlockMeta): void {
     const { manifests } = this.#deps
@@ -156,15 +162,15 @@ export class BlockArrivals {
   #list(shard: number, metas: readonly BlockMeta[], present: ReadonlySet<string>): void {
     const { setup, manifests } = this.#deps
     const before = manifests.of(shard).knownBlocks
-    // Without a list, a delay of the rules that begins now covers all blocks. Otherwise release 0.9 has run last, and
-    // a foreign block may have been added since
+    // If the manifest has no list yet: a delay of the rules that begins now covers all blocks anyway, so all count as
+    // known. If the delay continues, release 0.9 ran last, and foreign blocks may have been added since
     const known = before ?? metas.filter((meta) => setup.ruleDelay === 'begins' || !isForeign(meta)).map(nameOf)
     const isKnown = (ulid: string): boolean => this.#setOf(known).has(ulid)
     const unknown = metas.filter(({ ulid }) => !isKnown(ulid))
     const staying = known.filter((ulid) => present.has(ulid))
     if (before !== undefined && unknown.length === 0 && staying.length === known.length) return
 
-    // A crash may have come between a merge and its entry in the list
+    // A block whose parents are all known is the result of a merge that a crash kept from being listed
     const isMerged = ({ compaction: { parents } }: BlockMeta): boolean =>
       parents.length > 0 && parents.every(({ ulid }) => isKnown(ulid))
     manifests.change(shard, { knownBlocks: [...staying, ...unknown.map(nameOf)] })
@@ -204,7 +210,7 @@ export class BlockArrivals {
     return this.#deps.manifests.of(shard).arrivals ?? []
   }
 
-  /** True for a block that has been opened since the last reload, or whose shard is not open. */
+  /** On a single server with rules: whether a block was opened since the last reload, or its shard is not open. */
   #isUnlisted(meta: BlockMeta): boolean {
     if (!this.#listsBlocks) return false
     const { knownBlocks } = this.#deps.manifests.of(shardOf(meta))

@@ -73,7 +73,8 @@ export class BlockCompaction {
   }
 
   *#compactionSteps(): Steps {
-    // A large merge may wait for weeks. Meanwhile new blocks must still be merged, which also saves space
+    // The blocks of merges that wait for disk space. A large merge may wait for weeks, and meanwhile new blocks must
+    // still be merged, which also saves space
     const postponed = new Set<string>()
     for (;;) {
       // blocks that still lack a deletion must get it before they are merged with others
@@ -89,7 +90,10 @@ export class BlockCompaction {
     if (postponed.size === 0) this.diskWait = null
   }
 
-  /** Adds the earlier blocks of the plan's shard. Merging these with later ones would make an overlap with the plan. */
+  /**
+   * The plan's blocks and the earlier blocks of its shard. The earlier ones must wait too, because merging them with
+   * later blocks would create an overlap with the plan's blocks.
+   */
   #withEarlierBlocks(plan: readonly BlockReader[]): BlockReader[] {
     const last = plan.at(-1)!.meta
     const isEarlier = ({ meta }: BlockReader): boolean =>
@@ -113,9 +117,9 @@ export class BlockCompaction {
     )
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
 
-    // An imported sample wins against a late one with the same time, unless that is already merged into its window.
-    // Late samples therefore wait for the import and its delay, or replicas that merge at different moments would
-    // differ.
+    // An imported sample wins against a late one with the same time, unless the late one has already been merged into
+    // its window's block. Blocks of late samples therefore wait for the import and its delay. Otherwise replicas that
+    // merge at different moments would differ.
     const { arrivals } = blocks
     const hasRules = (this.options.ruleTimesMs ?? []).length > 0
     const awaitsImported = (meta: BlockMeta): boolean =>
@@ -130,8 +134,8 @@ export class BlockCompaction {
   }
 
   /**
-   * Such a block is not rewritten, because that would change its key. The import leaves out deleted samples and removes
-   * the block.
+   * Whether this is a foreign block in a hive. Such a block is not rewritten, because that would change the key by
+   * which imports identify it. The import leaves out deleted samples and then removes the block.
    */
   #awaitsImport({ meta }: BlockReader): boolean {
     return isForeign(meta) && this.#deps.setup.hive !== undefined
@@ -162,9 +166,9 @@ export class BlockCompaction {
       undefined,
       this.#filterFor(plan[0]!),
     )
-    // A dense result is read back and compared, which leaves many more dead buffers
+    // A dense result is read back and compared, which leaves many more buffers for the garbage collector
     const merging = mergedFormat(plan) === 'dense' ? memory.limitingBuffers(writing) : writing
-    // An order is always tried, because deletions may leave very little of a block
+    // An operator's order is tried whatever the block's size, because deletions may leave very little of it
     const steps =
       cause === 'ordered'
         ? withinRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: 0 }, merging)
@@ -201,13 +205,14 @@ export class BlockCompaction {
     }
   }
 
-  /** A wide block loses the series of other shards. */
+  /** The share of a block that a merge keeps: less than 1 for a wide block, which loses the series of other shards. */
   #keptShare(block: BlockReader): number {
     return this.#filterFor(block) === undefined ? 1 : this.#deps.blocks.sizeOf(block) / block.sizeBytes
   }
 
   /**
-   * Undefined unless the block is wide and may be narrowed. All blocks of a plan have the same shard and generation.
+   * The filter that narrows a wide block to its shard's series. Undefined if the block is not wide, or may not be
+   * narrowed yet. One block can stand for a plan, because all its blocks have the same shard and generation.
    */
   #filterFor(block: BlockReader): SeriesFilter | undefined {
     const owner = this.#deps.blocks.ownerOfWide(block)

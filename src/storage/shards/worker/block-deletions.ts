@@ -4,12 +4,14 @@
 //
 //   record n applied ─▶ tombstones of every block of the shard, durable ─▶ no pending cut of earlier records ─▶ deletedUntil: n + 1
 //
-// It must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the
-// deletion. Blocks cut since startup do not depend on it, because the offset of their last record is known. It must not
-// wait for windows that were still open at n, because their blocks may have samples that were appended after it.
+// `deletedUntil` must wait for pending cuts. Otherwise a replay could cut a block with samples that record n deletes,
+// and then skip the deletion. Blocks cut since startup do not depend on `deletedUntil`, because the offset of their
+// last record is known. It must not wait for windows that were still open at n, because their blocks may have samples
+// that were appended after n.
 //
 // A replay may cut a block that the first run did not, before it reaches deletions that count as done. Such a block
-// names its offset in a hint, so that it gets them after another crash too.
+// stores the offset of its last record in a hint of its meta.json, so that it still gets those deletions after another
+// crash.
 //
 // The foreign blocks of a hive get their deletions from the ledger instead (../shared/ledger.ts).
 import { messageOf } from '../../../core/base/errors.ts'
@@ -85,7 +87,7 @@ export class BlockDeletions {
   /** Adds deletions to the ledger, and hides their samples in foreign blocks. */
   #record(shard: number, offset: number, given: readonly BatchDeletion[]): void {
     const { clock, isInHive, manifests, blocks, damage, passOn } = this.#deps
-    // The time is optional, and a writer's clock may be ahead
+    // `arrivedBeforeMs` is limited to the present, because it may be missing, and a writer's clock may be ahead
     const latestMs = Math.floor(clock.nowMs()) + 1
     const deletions = given.map((one) => ({
       ...one,
@@ -156,8 +158,8 @@ export class BlockDeletions {
   }
 
   /**
-   * Notes that the records between two offsets are lost. The head lacks their deletions, so it must not skip a repeat
-   * of these.
+   * Marks the ledger's entries between two offsets as lost, by the offset Infinity. The head lacks these deletions, so
+   * the shard must not skip them if they are repeated.
    */
   lose(shard: number, after: number, before: number): void {
     const { manifests } = this.#deps
@@ -204,7 +206,10 @@ export class BlockDeletions {
   }
 }
 
-/** Infinity without the hint, and for a foreign block, whose offset is one of another log. */
+/**
+ * The offset in a block's replay hint. Infinity without the hint, and for a foreign block, whose hint refers to another
+ * log.
+ */
 function replayedUntil({ meta }: BlockReader): number {
   const hint = meta.compaction.hints.find((one) => one.startsWith(replayHint))
   return hint === undefined || isForeign(meta) ? Infinity : Number(hint.slice(replayHint.length))

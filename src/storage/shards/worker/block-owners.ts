@@ -24,13 +24,13 @@ export function isForeign({ shard }: BlockMeta): boolean {
   return shard === null
 }
 
-/** See `ForeignBlock.key`. */
+/** The key by which imports identify a foreign block; see `ForeignBlock.key`. */
 export function importKey(meta: BlockMeta): string {
   let key = importKeys.get(meta)
   if (key === undefined) importKeys.set(meta, (key = blockKey(meta)))
   return key
 }
-/** Each query needs the keys. */
+/** A cache, because each query needs the keys. */
 const importKeys = new WeakMap<BlockMeta, string>()
 
 /** Whether a shard's block is older than its last split, and so may also have series of other shards. */

@@ -41,7 +41,10 @@ export type BlockRewritesDependencies = Readonly<{
   awaitsImport: (block: BlockReader) => boolean
 }>
 
-/** The share of the disk that must stay free after retention rules have rewritten a block without freeing its space. */
+/**
+ * The share of the disk that must stay free if retention rules rewrite a block whose files have other hard links, so
+ * that removing the original frees nothing.
+ */
 const freeShareBesideLinks = 0.2
 
 const idle = { kind: 'idle' } as const
@@ -64,14 +67,14 @@ const holds = {
 
 export class BlockRewrites {
   readonly #deps: BlockRewritesDependencies
-  /** Of the last `start` or `startCheck`. */
+  /** The state of the last `start` or `startCheck`. */
   state: RewriteState = idle
 
   constructor(deps: BlockRewritesDependencies) {
     this.#deps = deps
   }
 
-  /** Null if the rewrite can begin, or if this worker does not manage the block. */
+  /** Why a rewrite must wait. Null if it can begin, or if this worker does not manage the block. */
   holdOf({ kind, ulid }: Rewrite): RewriteHold | null {
     const { disk, setup, blocks, deletions, isReplaying, awaitsImport } = this.#deps
     const block = blocks.get(ulid)
@@ -85,7 +88,7 @@ export class BlockRewrites {
 
     try {
       if (hasOtherLinks(disk, block.path)) return holds.linked
-      // A block of histograms does not shrink at all
+      // Room for the full size is needed, because a block of histograms does not shrink at all
       checkRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: block.sizeBytes })
       return null
     } catch (thrown) {
@@ -98,7 +101,9 @@ export class BlockRewrites {
     else this.#run(this.#rewrite(rewrite))
   }
 
-  /** Begins to look for expired samples in the blocks that are new, or that a cutoff has reached since their check. */
+  /**
+   * Begins to look for expired samples in new blocks, and in those whose cutoffs have changed since their last check.
+   */
   startCheck(): void {
     this.#run(this.#checkAll())
   }
@@ -110,8 +115,8 @@ export class BlockRewrites {
   }
 
   /**
-   * Deletes a block that has only expired samples. Unlike the general retention, this says nothing of other blocks of
-   * its time. Returns false if this worker does not manage it, or if it must stay.
+   * Deletes a block that has only expired samples. Unlike the general retention, this does not imply that other blocks
+   * of its time have expired. Returns false if this worker does not manage the block, or if it must stay.
    */
   dropExpired(ulid: string): boolean {
     const { blocks } = this.#deps
@@ -173,7 +178,7 @@ export class BlockRewrites {
     const made = yield* blocks.whileUnchanged([block], room.run([block], 1 - part.share, writing))
     if (made === null) return held(holds.changed)
     if (made.value === null) {
-      // The other samples are deleted
+      // Nothing is left, because tombstones cover all samples that have not expired
       blocks.expired.note(block, { ...part, isAll: true })
       return expired
     }
@@ -213,7 +218,10 @@ export class BlockRewrites {
     return (yield* stepsWhile(stepsOf(cutoffs), () => expired.cutoffs === cutoffs))?.value ?? null
   }
 
-  /** Includes the foreign blocks that another worker manages, because queries filter a block until it is checked. */
+  /**
+   * Checks all blocks for expired samples. Foreign blocks that another worker manages are included, because queries
+   * must filter a block until it has been checked.
+   */
   *#checkAll(): Steps<RewriteOutcome> {
     const { blocks, log } = this.#deps
     for (const block of blocks.all()) {
@@ -241,9 +249,10 @@ export class BlockRewrites {
   }
 
   /**
-   * A block that another one names as its parent is deleted when it is found. But an operator who regrets a rule may
-   * copy the original back from a snapshot. So the parent gets a name that no block has. An empty list would not do,
-   * because only a block with a parent keeps its key.
+   * Changes the parent's name in the meta.json of a rewritten block to a name that no block has. A block that another
+   * one names as its parent is deleted when it is found, but an operator who regrets a rule must be able to copy the
+   * original back from a snapshot. An empty list of parents would not do, because only a block with a parent keeps its
+   * key.
    */
   #disown(rest: BlockReader, original: BlockReader): void {
     const { disk, setup, log } = this.#deps
@@ -258,7 +267,10 @@ export class BlockRewrites {
     }
   }
 
-  /** Removing a block frees nothing while its files have other links, so its rewrite only takes space. */
+  /**
+   * Whether a rewrite would leave too little free space. While a block's files have other links, removing the original
+   * frees nothing.
+   */
   #wouldCrowdDisk({ path, sizeBytes }: BlockReader, { share }: ExpiredPart): boolean {
     const { disk, setup } = this.#deps
     const space = disk.space(setup.dataDirectory)

@@ -79,13 +79,13 @@ export class WorkerBlocks {
   readonly #manifests: Manifests
   readonly #hinted: WorkerBlocksDependencies['hinted']
   readonly #cache: PageCache
-  /** The cache, which may grow beyond its share. */
+  /** Lets the page cache borrow memory beyond its own share. */
   readonly borrower: Borrower
   /** The blocks that this worker manages, by ULID. */
   readonly #blocks = new Map<string, BlockReader>()
   /** The foreign blocks that another worker manages. */
   readonly #foreign: ForeignBlocks
-  /** Grows whenever the result of `parts` changes: with the blocks, and with what retention rules hide of them. */
+  /** Increases whenever the result of `parts` changes: when blocks change, or what retention rules hide in them. */
   revision = 0
   /** Cached for `parts`; null after a change. */
   #parts: readonly BlockPart[] | null = null
@@ -386,8 +386,8 @@ export class WorkerBlocks {
   /** Stops serving a block that may be open, broken or missing, and keeps its files under another name. */
   setAside(ulid: string): void {
     const { dataDirectory, worker } = this.#setup
-    // Every worker closes the block, but only one that manages it renames the files. Of a broken block that names a
-    // shard, any worker may
+    // Every worker closes the block, but only one that manages it renames the files. A broken block whose meta.json
+    // names a shard may be renamed by any worker
     const isOwn =
       this.#blocks.has(ulid) ||
       this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))

@@ -1,9 +1,9 @@
-// Knows the oldest time at which a storage worker's data has changed since an earlier read, so that a range query can
-// reuse the steps before that time (src/storage/query/reuse/).
+// Tracks the oldest sample time at which a storage worker's data has changed since an earlier read, so that a range
+// query can reuse the steps before that time (src/storage/query/reuse/).
 //
-// Nobody has to report a change here. New samples and removals from the head pass through the head's views. All else
-// that a read depends on is compared with what the previous read has found: shards, blocks and what is hidden of them,
-// and losses. Any change other than a new sample counts for all times.
+// Other code does not have to report changes here. The head's views already track new samples and removals from the
+// head. Everything else that a read depends on is compared with its state at the previous read: shards, blocks, their
+// hidden parts, and losses. Any change other than a new sample counts as a change of all times.
 import { randomId, type Random } from '../../../core/ports/random.ts'
 import type { ReadViews } from '../../tsdb/head/read-view.ts'
 import type { SeriesCaps } from '../../tsdb/head/series-caps.ts'
@@ -32,7 +32,7 @@ export class ChangeLog {
   #version = 0
   /** The result of `#currentContents` at the last update. */
   #contents: readonly unknown[] = []
-  /** Tells this worker from all others, and from its successor after a restart. Null until the first read. */
+  /** Distinguishes this worker from all others, and from its successor after a restart. Null until the first read. */
   #workerId: string | null = null
 
   constructor(deps: ChangeLogDependencies) {
@@ -49,7 +49,7 @@ export class ChangeLog {
     const earlier = since.find((one) => one.source === source)
     this.update()
     const version = this.#version
-    // The changes of hints are not followed
+    // Changes of hinted records are not tracked, so nothing of a read with hints can be reused
     const untrackedFromMs = hints.length > 0 ? -Infinity : (hidden?.hiddenFromMs ?? Infinity)
 
     return () => {
@@ -59,7 +59,9 @@ export class ChangeLog {
     }
   }
 
-  /** Records the changes since the last call. To be called now and then too, which lets go of dropped shards. */
+  /**
+   * Records the changes since the last call. Must also be called periodically, to release references to dropped shards.
+   */
   update(): void {
     const contents = this.#currentContents()
     const isSame = contents.length === this.#contents.length && contents.every((one, i) => one === this.#contents[i])
@@ -70,7 +72,9 @@ export class ChangeLog {
     if (fromMs < Infinity) this.#changes.note(++this.#version, fromMs)
   }
 
-  /** A list of which at least one element is replaced when a read would find something else outside the head. */
+  /**
+   * A fingerprint of the data outside the head: whenever that data changes, at least one element of the list differs.
+   */
   #currentContents(): unknown[] {
     const { shards, blocks, manifests } = this.#deps
     const contents: unknown[] = [blocks.revision, manifests.losses.length > 0 ? manifests.losses : null]

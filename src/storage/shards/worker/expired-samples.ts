@@ -1,13 +1,16 @@
-// Knows which blocks of a storage worker have samples that retention rules no longer keep, and hides these samples from
-// queries. Blocks are rewritten one at a time, and some may wait for long. Without the hiding, sums over old times
-// would meanwhile have the series of only some shards.
+// Tracks which blocks of a storage worker have samples that retention rules no longer keep, and hides these samples
+// from queries. Blocks are rewritten one at a time, and some may wait for long. If the samples were not hidden
+// meanwhile, sums over old times would include the series of only some shards.
 import { cutoffFinder, cutoffsKey, latestCutoffMs, type Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { nothingExpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
 import type { BlockOptions } from '../shared/worker-protocol.ts'
 import type { BlockPart } from './foreign-blocks.ts'
 
-/** A finding also holds for later cutoffs, as long as their `key` for the block's time is the same. */
+/**
+ * The result of checking a block. It stays valid for later cutoffs, as long as their `key` for the block's time range
+ * is the same.
+ */
 type Finding = Readonly<{ cutoffs: Cutoffs | null; key: string; part: ExpiredPart }>
 
 export type ExpiredSamplesDependencies = Readonly<{
@@ -19,7 +22,9 @@ export type ExpiredSamplesDependencies = Readonly<{
 export class ExpiredSamples {
   readonly #onChange: () => void
   readonly #isWaiting: ExpiredSamplesDependencies['isWaiting']
-  /** Kept only in memory, so that no block from a backup or a repair can claim to have been filtered. */
+  /**
+   * Kept only in memory. If it were stored in the blocks, one from a backup or a repair could wrongly count as checked.
+   */
   readonly #findings = new WeakMap<BlockReader, Finding>()
   #cutoffs: Cutoffs | null = null
   #cutoffOf = cutoffFinder([])
@@ -46,7 +51,7 @@ export class ExpiredSamples {
     this.#onChange()
   }
 
-  /** Null if the block has yet to be checked against the present cutoffs. */
+  /** The expired part of a block; null if the block has yet to be checked against the current cutoffs. */
   partOf(block: BlockReader): ExpiredPart | null {
     if (this.#cutoffs === null || latestCutoffMs(this.#cutoffs) <= block.meta.minTime) return nothingExpired
     if (this.#isWaiting(block) ?? !this.#settledForeign.has(block.meta.ulid)) return nothingExpired
@@ -67,7 +72,7 @@ export class ExpiredSamples {
     if (part.series === 0) this.#onChange()
   }
 
-  /** Divides a block by cutoff, into parts that have different series and begin at different times. */
+  /** Divides a block into one part for each cutoff. Each part has the series with that cutoff, and begins at it. */
   visibleParts(part: BlockPart): BlockPart[] {
     const { block, minTime, maxTime } = part
     if (this.#cutoffs === null || this.partOf(block)?.series === 0) return [part]

@@ -41,8 +41,9 @@ export class ForeignBlocks {
   open(ulid: string): boolean {
     const { disk, cache, directory } = this.#deps
     const path = `${directory}/${ulid}`
-    // a deletion that widens an earlier one may leave the size unchanged, and the file's own checksum would make this
-    // one constant
+    // A change of the tombstones is detected by a checksum, because a deletion that widens an earlier one may leave the
+    // size unchanged. The file's last four bytes are left out: they are its own checksum, which would make ours
+    // constant
     const tombstones = disk.exists(`${path}/tombstones`) ? disk.read(`${path}/tombstones`) : new Uint8Array(0)
     const deleted = crc32c(tombstones, 0, Math.max(0, tombstones.length - 4))
     if (this.#open.get(ulid)?.deleted === deleted) return false

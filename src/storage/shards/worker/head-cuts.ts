@@ -172,8 +172,8 @@ export class HeadCuts {
     if (this.#hasJustFailed(shard)) return
     if (!jobs.has(name))
       jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
-    // All shards fill up at the same time. Cutting one makes room for the others, so that scrapes and rules need not
-    // wait for all cuts
+    // All shards fill up at the same time, and cutting one makes room for the others. So the cut is only synchronous
+    // while all shards together lack memory, and scrapes and rules need not wait for every shard's cut
     const lacksMemory = (shards: readonly Shard[]): boolean =>
       shards.reduce((sum, { limiter }) => sum + (limiter.spareBytes ?? 0), 0) < 0
     if (!replaying && !(lacksMemory([shard]) && lacksMemory(all))) return
@@ -369,7 +369,8 @@ export class HeadCuts {
   }
 
   *#snapshotSteps(directory: string, heads: readonly Shard[], hints: HeldHints): Steps {
-    // The head's block counts as linked, because a storage that was restored from a snapshot may have one of that name
+    // The head's block counts as already linked, because a storage restored from a snapshot may have a block of that
+    // name
     const linked = new Set([yield* this.#cut.whole(heads, directory)])
     for (;;) {
       const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))

@@ -21,7 +21,7 @@ export type Checkpoint = Readonly<{
   arrivals?: readonly (readonly [publisher: number, atMs: number])[]
 }>
 
-/** Another format must have another name, so that each release discards what it cannot read. */
+/** A new format must get a new name, so that a release discards a checkpoint that it cannot read. */
 export const checkpointName = 'checkpoint-1'
 const checksumBytes = 4
 

@@ -40,7 +40,7 @@ export class HintedRecords {
     this.#deps = deps
   }
 
-  /** Whether no hint is only in memory. */
+  /** Whether all hints are on the disk. */
   get areSaved(): boolean {
     return this.#shards.values().every(({ isSaved }) => isSaved)
   }
@@ -72,7 +72,10 @@ export class HintedRecords {
     if (!this.has(main, record)) this.#getOrCreate(main).apply(record)
   }
 
-  /** Discards a shard's hints once the log has delivered all that have arrived after `expiredMs`. */
+  /**
+   * Discards a shard's hints once the log has delivered them all. Writers whose last hint arrived before `expiredMs`
+   * are not waited for.
+   */
   applied(main: Shard, expiredMs = -Infinity): void {
     const hints = this.#shards.get(main.id)
     if (hints === undefined) return
@@ -87,7 +90,7 @@ export class HintedRecords {
     this.#shards.get(main.id)?.saveIfIdle()
   }
 
-  /** The hints may also have samples that the log has already delivered, and a deletion must hide those. */
+  /** Applies deletions to the hints, which may also have samples that the log has already delivered. */
   delete(shard: number, deletions: readonly BatchDeletion[]): void {
     this.#change(shard, (hinted) => deletions.forEach((deletion) => hinted.deleteSamples(deletion)))
   }
@@ -169,7 +172,7 @@ export class HintedRecords {
       cut: new BlockCut({ disk, clock, metrics: new BlockMetrics(), segmentBytesMax: setup.blockSegmentBytesMax }),
       newFolder: () => String(++this.#lastFolder),
       onDamage: (why) => {
-        // Not at once, because a query or a job is reading the head
+        // Deferred, because a query or a job is in the middle of reading the head
         clock.after(0, () => this.#shards.get(main.id) === hints && this.#discardUnreadable(main.id, why))
       },
     })
