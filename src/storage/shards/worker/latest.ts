@@ -52,8 +52,8 @@ function* readLatest(state: WorkerState, request: SelectRequest, context: Reques
 }
 
 /**
- * The newest sample of every series in the range, unless the series has ended. With a limit, that of any so many
- * series.
+ * The newest sample of every series in the range, unless the series has ended. With a limit, only the first series
+ * found are returned, up to that number.
  */
 function* latest(
   source: SeriesSource,

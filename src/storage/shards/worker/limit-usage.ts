@@ -8,8 +8,8 @@ import type { LimitUsage } from '../shared/operations.ts'
 import type { Shard } from './shard.ts'
 
 /**
- * A worker reports more groups than users see, because a group that is among the fullest in total may not be so in this
- * worker.
+ * A worker reports more groups than users see, because a group that is among the fullest over all workers may not be
+ * among the fullest in this one.
  */
 const groupsMax = 300
 

@@ -1,6 +1,6 @@
-// Asks for the disk space of planned merges. Their size is known only afterwards, because the merged blocks store the
-// labels of a series once. So the estimate is low, and a merge that outgrows its room is cancelled. Such a merge is not
-// repeated at once, because each attempt takes most of the free space for a while.
+// Checks the disk space for planned merges. The size of a merge's result is known only afterwards, because it stores
+// the labels of each series only once. So the estimate is low, and a merge that outgrows the free space is cancelled.
+// Such a merge is not repeated at once, because each attempt takes most of the free space for a while.
 import { largest } from '../../../core/base/extremes.ts'
 import type { PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'

@@ -20,8 +20,8 @@ const charactersMax = 2_000_000
 const rememberedMs = 7 * 86_400_000
 
 /**
- * A query uses only the metrics that it names. One such as `count({job="a"})` would otherwise make all of them look
- * used.
+ * Whether a selector names metrics. Only these count as used by a query; otherwise a query such as `count({job="a"})`
+ * would make all metrics look used.
  */
 export function namesMetrics(matchers: readonly Matcher[]): boolean {
   return matchers.some(
@@ -85,16 +85,17 @@ export class QueriedMetrics {
     if (namesMetrics(matchers)) this.exported(matchers)
   }
 
-  /** Dashboards also need a metric of which they read only labels, for a variable, or exemplars. */
+  /** Notes a request for labels or exemplars. It counts as use, because a dashboard's variable needs the metric too. */
   listed({ matchers, isCheck }: Pick<SelectRequest, 'matchers' | 'isCheck'>): void {
     if (isCheck !== true) for (const selector of matchers) this.queried(selector)
   }
 
-  /** Federation and remote read use all that they select. */
+  /** Notes a read by federation or remote read. These use all metrics that they select, even without naming them. */
   exported(matchers: readonly Matcher[]): void {
     const metric = matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value
     if (metric !== undefined) return this.#remember(this.#names, metric, [])
-    // A dashboard repeats its pattern for each machine, which must not fill the list
+    // Only the matchers on the name are kept. A dashboard repeats its pattern for each machine, which would fill the
+    // list
     const kept = namesMetrics(matchers) ? matchers.filter(({ name }) => name === metricNameLabel) : matchers
     this.#remember(this.#selectors, JSON.stringify(kept), kept)
   }
@@ -120,7 +121,10 @@ export class QueriedMetrics {
     }
   }
 
-  /** For metrics that the record of use lacks, and for nodes of releases before 0.9, which keep no such record. */
+  /**
+   * The time of each metric's last read. Used for metrics that the record of use lacks, and by nodes of releases before
+   * 0.9, which keep no such record.
+   */
   lastReads(head: Head, metrics: readonly string[]): QueriedResponse {
     const sinceMs = Math.max(this.#startMs, this.#forgottenMs, this.#clock.nowMs() - rememberedMs)
     const selectors = Array.from(this.#selectors.byKey.values(), ({ matchers, atMs }) => ({

@@ -5,7 +5,7 @@ import { mergedSource, type SeriesPart, type SourceScope } from '../../tsdb/quer
 import type { RequestContext, WorkerState } from './state.ts'
 
 /**
- * Merges them into one source. `scope.hints` defaults to all current hints.
+ * Merges the head, the blocks and the hints into one source. `scope.hints` defaults to all current hints.
  * @param more parts from outside this worker, such as blocks of a bucket.
  */
 export function storedSeries(

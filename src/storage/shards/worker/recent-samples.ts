@@ -15,7 +15,7 @@ import { SeriesCaps } from '../../tsdb/head/series-caps.ts'
 import { hiddenMsMax, hiveHiddenMsMax, type Isolation } from '../shared/isolation.ts'
 import type { RecordId } from '../shared/operations.ts'
 
-/** `start` is the position of its first entry, counted over all records. */
+/** A record whose entries are in the ring. `start` is the position of its first entry, counted over all records. */
 type RecentRecord = RecordId & Readonly<{ shard: number; start: number; length: number; appliedMs: number }>
 
 /** The ring of a small head may have this many entries. */

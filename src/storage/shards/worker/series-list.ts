@@ -6,8 +6,8 @@ import { compareLabels, type Labels } from '../../../core/model/labels.ts'
 import type { SeriesSet } from '../../../core/model/samples.ts'
 
 /**
- * With a limit, this many series are still collected, so that a short list has the first ones in the order of their
- * labels.
+ * Even with a smaller limit, this many series are collected and sorted, so that the response usually has the first
+ * series in label order.
  */
 const sortedMax = 20_000
 

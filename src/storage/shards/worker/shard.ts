@@ -40,7 +40,8 @@ import type { LedgerEntry } from '../shared/manifest-file.ts'
 import type { SkipCause } from '../shared/worker-protocol.ts'
 
 /**
- * A gap that ends further behind a shard's newest sample is over: all writers have long announced their series again.
+ * A gap counts as over if it ended this long before the shard's newest sample: by then, all writers have announced
+ * their series again.
  */
 const recentGapMsMax = 3_600_000
 

@@ -10,7 +10,7 @@ import type { Clock, Timer } from '../../../core/ports/clock.ts'
 const pollEveryMs = 500
 /** Pause between two snapshots, in which waiting records and requests are served. */
 const restMs = 20
-/** Under heavy load, snapshots follow each other faster than this. */
+/** A snapshot counts as short-lived if the previous one began less than this long ago, as happens under heavy load. */
 const shortLivedMs = 5_000
 /**
  * Costs on a typical machine, in µs. They are not measured at run time, so that the estimates depend on the records

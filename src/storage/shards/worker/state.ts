@@ -60,7 +60,7 @@ export type WorkerState = Readonly<{
   counters: Pick<WorkerStatus, 'totals' | 'histogramsAppended' | 'replicaDuplicates'>
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
   save: (shard: Shard) => boolean
-  /** Like `save`, but always writes: a cut changes the head without a record. */
+  /** Like `save`, but always writes a snapshot. Needed after a cut, which changes the head without a new record. */
   snapshot: (shard: Shard) => boolean
   /** Metrics of the head's files, and of the shards' actors. */
   families: () => readonly MetricFamily[]

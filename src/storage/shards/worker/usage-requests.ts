@@ -17,7 +17,7 @@ export type UsageHandlers = {
   readonly [Name in keyof Operations]: RequestHandler<RequestOf<Operations[Name]>, ResponseOf<Operations[Name]>>
 }
 
-/** The list of a block's series as it is read and decoded, and a series' part of the index's tables. */
+/** The memory per series for reading and decoding a block's list of series, and for its part of the index's tables. */
 const bytesPerSeries = 16
 
 export function usageRequests(state: WorkerState): UsageHandlers {

@@ -39,8 +39,8 @@ function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
 const described = new WeakMap<Shard, Readonly<{ applied: number; uncut: readonly UncutSamples[] }>>()
 
 /**
- * Describes the head of a shard that gets no new samples. It cuts no blocks, so nothing else shows that it has received
- * late ones.
+ * Describes the samples in the head of a shard that gets no new samples. Such a shard cuts no blocks, so uploads would
+ * otherwise not learn that it has received late samples.
  */
 export function uncutSamples(shard: Shard): readonly UncutSamples[] {
   const { id, applied, head, minTime, maxTime, totals } = shard

@@ -21,7 +21,9 @@ export class WrittenResponse {
     })
   }
 
-  /** Ends the response and returns its bytes. The receiver of `data` calls `releasePages` with it when it is sent. */
+  /**
+   * Ends the response and returns its bytes. The receiver must call `releasePages` with `data` once it has been sent.
+   */
   finish(): { data: Uint8Array[]; transfer: ArrayBuffer[] } {
     if (this.out.length <= copyBytesMax) {
       const copy = this.out.copy()
@@ -31,7 +33,7 @@ export class WrittenResponse {
     return this.#passOn(this.out.parts(), this.#taken.splice(0))
   }
 
-  /** Like `finish` for the pages that are full. The response goes on. */
+  /** Like `finish`, but only for the pages that are full. Writing can continue afterwards. */
   takeFullPages(): { data: Uint8Array[]; transfer: ArrayBuffer[] } {
     return this.#passOn(this.out.takeFullParts(), this.#taken.splice(0, this.#taken.length - 1))
   }

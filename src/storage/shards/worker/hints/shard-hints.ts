@@ -110,7 +110,7 @@ export class ShardHints {
     return this.#arrivals.get(publisher) ?? largest(this.blocks.map(({ meta }) => meta.maxTime))
   }
 
-  /** Opens the blocks of an earlier process, and removes its other files. Throws as the disk does. */
+  /** Opens the blocks of an earlier process, and removes its other files. Throws the errors of the disk. */
   load(): void {
     const { disk, setup, openBlock } = this.#deps
     const checkpoint = readCheckpoint(disk, this.directory)
@@ -169,7 +169,7 @@ export class ShardHints {
     for (const layer of [...this.#heads, ...this.#blocks]) this.#release(layer)
   }
 
-  /** Leaves the blocks for the next process. */
+  /** Closes the hints, and leaves their blocks on the disk for the next process. */
   close(): void {
     this.#stopWriting()
     for (const layer of this.#heads) this.#release(layer)
@@ -258,7 +258,7 @@ export class ShardHints {
     try {
       if (!disk.exists(path)) return
       disk.remove(path)
-      // A checkpoint that returned after a crash could bring back deleted samples
+      // The removal must be durable: a checkpoint that reappeared after a crash could bring back deleted samples
       if (name === checkpointName) disk.syncDirectory(this.directory)
     } catch (thrown) {
       log.warn({ path, err: messageOf(thrown) }, 'Cannot remove hinted samples: the next start tries again')

@@ -115,7 +115,7 @@ export class DecisionJournal {
     return { until: file.until, records }
   }
 
-  /** Called when the log begins at `first`. */
+  /** Removes the files about records that the log no longer has. `first` is the log's first offset. */
   trim(first: number): void {
     this.#try('remove', () => {
       for (const { from, until } of decisionFiles(this.#disk, this.#directory))

@@ -17,8 +17,8 @@ const nearby = new SampleColumns()
 const readAheadMs = 3_600_000
 
 /**
- * For each series, its hash and the last range that a block was found to cover. Without this, a backlog would search
- * the blocks for each of its samples.
+ * Caches, for each series, its hash and the last time range that a block was found to cover. Without this cache, each
+ * sample of a backlog would search the blocks.
  */
 class CoveredRanges {
   readonly #byHead = new WeakMap<Head, Float64Array>()
@@ -30,7 +30,7 @@ class CoveredRanges {
     return ranges[at + 1]! <= timeMs && timeMs <= ranges[at + 2]!
   }
 
-  /** Remembers the range from a time to the first distance above `gapMs` that follows sample `index` of `nearby`. */
+  /** Remembers the range from `fromMs` up to the first gap longer than `gapMs` after the sample `index` of `nearby`. */
   note(head: Head, series: number, fromMs: number, index: number, gapMs: number): void {
     const { times, length } = nearby
     while (index + 1 < length && times[index + 1]! - times[index]! <= gapMs) index++

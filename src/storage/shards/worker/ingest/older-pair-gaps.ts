@@ -1,5 +1,5 @@
-// Whether a late sample of an HA pair is stored, for the records of older releases. They must replay to the samples
-// that those releases have stored.
+// Decides whether a late sample of an HA pair is stored, for records that older releases wrote. A replay of such
+// records must store the same samples as those releases did.
 import { reachSteps, shortStepMs, spacingSteps } from '../../../../ingest/ha-pairs/series-rule.ts'
 import { verdict } from '../../../../ingest/ha-pairs/series-state.ts'
 import { unknownStepMs } from '../../../../ingest/ha-pairs/timing.ts'

@@ -1,6 +1,7 @@
-// Finds the late samples of an HA pair that are no duplicates, by looking for stored samples around them. Those of
-// either server may fill a gap, but must not be mixed with their partner's. They arrive when a server sends its backlog
-// or has parallel queues, and in a hive when a node sends the records that it spooled while NATS was down.
+// Decides which late samples of an HA pair are not duplicates, by looking for stored samples around them. Late samples
+// of either server may fill a gap, but must not be interleaved with the partner's samples. They arrive when a server
+// sends its backlog or has parallel queues, and in a hive when a node sends the records that it spooled while NATS was
+// down.
 import type { WriteBatch } from '../../../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../../core/model/senders/sample-origin.ts'
 import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../../ingest/ha-pairs/series-rule.ts'
@@ -32,8 +33,8 @@ export function isCovered(
   const role = batch.origins?.[entry] ?? origin.plain
   const isStandby = role === origin.standby || role === origin.olderStandby
 
-  // A series that has ended leaves the head with its row. The standby's backlog then looks like a series that the
-  // elected server lacks.
+  // A series that has ended leaves the head, together with its election state. The standby's backlog then looks like a
+  // series that the elected server lacks, so the blocks are checked.
   if (judged === verdict.store)
     return isStandby && timeMs < bounds.minValidMs && isStandbyInBlocks(shard, series, timeMs)
   if (role === origin.plain) return !fillsGapWithoutElection(shard, bounds, judged, series, timeMs, isMarker)
@@ -54,7 +55,7 @@ export function isCovered(
   return isDropped
 }
 
-/** Whether a late sample of the elected server is a repetition, or has a stored one of the partner beside it. */
+/** Whether a late sample of the elected server repeats a stored one, or lies next to a stored sample of the partner. */
 function isElectedCovered(
   shard: StoredShard,
   isActive: boolean,
@@ -68,7 +69,8 @@ function isElectedCovered(
   const spacingMs = stepMs * spacingSteps
   const reachMs = stepMs * reachSteps
 
-  // A server's own samples cover only their repetitions, however wrong the step is
+  // Where only this server's samples are stored, only an exact repetition is dropped, because the estimated step may be
+  // wrong
   if (isActive && mixedUntilMs < timeMs - spacingMs) return isInHead(head, series, timeMs, timeMs)
 
   // A backlog from before the last gap usually fills it, and would search the blocks in vain for each of its samples

@@ -253,7 +253,8 @@ export class SampleIngester {
     time: number,
   ): void {
     const cause = this.#shard.limiter.refusalOf(publisherId, ref)
-    // Other replicas may know a ref that this one lacks, and have stored the sample
+    // The sample counts as dropped only if a limit refused it. Other replicas may know a ref that this one lacks, and
+    // have stored the sample
     if (cause !== 0) this.decide(batch, index, decision.dropped)
     if (cause !== 0) return overLimit.add(index, ref, cause)
     if (isWide) return
@@ -299,7 +300,7 @@ export class SampleIngester {
     if (!isAccepted && !this.#isInTime(series, time, bounds))
       return bounds.oldestMs < Infinity ? outcome.tooOld : refused
     if (isAgent) {
-      // It keeps no late samples, but the series' newest one decides on the next, however old it is
+      // An agent keeps no late samples. It only tracks each series' newest sample, however old, to judge the next one
       if (given.histogram === null) head.append(series, batch.times, batch.bits, entry)
       else head.appendHistogram(series, time, given.histogram, -Infinity)
     } else if (!head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged

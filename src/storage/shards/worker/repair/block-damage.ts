@@ -244,8 +244,9 @@ export class BlockDamage {
   }
 
   /**
-   * Links the foreign blocks under new names that were copied over their open originals after a deletion. The replicas
-   * have imported the originals, so the deleted samples of these copies would otherwise be removed unread.
+   * Finds foreign blocks whose files were copied over the open original after a deletion, and links them under new
+   * names, so that they are imported again. The replicas have already imported the originals, so the copies would
+   * otherwise be removed without their samples being read.
    */
   linkOverwrittenAsNew(): void {
     const { disk, clock, setup, blocks, log } = this.#deps

@@ -1,6 +1,6 @@
-// Measures what foreign blocks will take in each shard, by writing the blocks that the import and its compaction will
-// leave. Their own sizes do not tell: shards differ in size, each repeats a part of the index, and a backup has many
-// samples once for each replica.
+// Measures the space that foreign blocks will take in each shard, by writing the blocks that the import and its
+// compaction would leave. The sizes of the foreign blocks do not show this: shards differ in size, each repeats a part
+// of the index, and a backup has many samples once for each replica.
 import type { ImportSizes } from '../../../../../protocols/bus/repair-messages.ts'
 import { modulusOf, shardOfHash } from '../../../../../protocols/bus/shard-numbers.ts'
 import type { Steps } from '../../../../core/base/steps.ts'

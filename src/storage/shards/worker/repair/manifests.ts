@@ -47,7 +47,7 @@ export class Manifests {
     this.#publish()
   }
 
-  /** Leaves the file as it is, so that a replica whose removal is interrupted knows what it lacks. */
+  /** Closes a shard's manifest. The file stays, so that a replica whose removal is interrupted knows what it lacks. */
   close(shard: number): void {
     this.#manifests.delete(shard)
     this.#unsaved.delete(shard)
@@ -113,8 +113,8 @@ export class Manifests {
   }
 
   /**
-   * To be called before a block is removed on purpose. Its losses stay, because a block that was compacted from it
-   * lacks the same.
+   * Must be called before a block is removed on purpose. Its losses stay, because a block that was compacted from it
+   * lacks the same samples.
    */
   unlist(ulid: string): void {
     const detached = ({ block: _, ...loss }: StoredLoss): StoredLoss => loss
@@ -141,7 +141,7 @@ export class Manifests {
 
   addDeletion(shard: number, added: LedgerEntry): void {
     const { ledger, losses } = this.of(shard)
-    // Losses refer to positions in the ledger
+    // Redundant entries are only dropped while there are no losses, because losses refer to positions in the ledger
     this.change(shard, { ledger: [...(losses.length > 0 ? ledger : withoutImplied(ledger, added)), added] })
   }
 

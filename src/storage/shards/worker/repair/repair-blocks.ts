@@ -170,8 +170,8 @@ function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLo
 }
 
 /**
- * Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are
- * about to go.
+ * The hints in meta.json for a block from a repair or import. Like a block of late samples, it may overlap the head and
+ * other blocks. `repairHint` keeps retention from counting duplicates that compaction is about to remove.
  */
 export function hintsOfAdded({ compaction }: WorkerState, { isImport }: Readonly<{ isImport: boolean }>): string[] {
   return isImport && !compaction.options.mergeOverlapping
@@ -207,7 +207,10 @@ export function* withBlocks<T>(
   }
 }
 
-/** Whether the import of these foreign blocks leaves a single one as it is, because the hive has only one shard. */
+/**
+ * Whether the import can take these blocks unchanged: a single intact block without tombstones, in a hive with one
+ * shard.
+ */
 export function isImportedWhole(blocks: readonly BlockReader[], modulus: number): boolean {
   const isWhole = ({ isDamaged, tombstones, meta }: BlockReader): boolean =>
     !isDamaged && tombstones.count === 0 && meta.stats.numSamples > 0
@@ -215,8 +218,8 @@ export function isImportedWhole(blocks: readonly BlockReader[], modulus: number)
 }
 
 /**
- * Extracts a whole block by hard links, and returns whether that was possible. A copy would take its space for good if
- * the original has other links, as after `promhive migrate`.
+ * Extracts a whole block by hard links, and returns whether that was possible. A copy would permanently double the
+ * space if the original has other links, as after `promhive migrate`.
  * @param name as for `writeSteps`.
  */
 function* linkSteps(
@@ -276,8 +279,9 @@ function writeIfRoom(state: WorkerState, blocks: readonly BlockReader[], request
 }
 
 /**
- * @param name determines the block's precedence. By default it wins over all late samples, like the in-order ones that
- * it stands for.
+ * Writes the shard's samples in the requested span as one block.
+ * @param name the block's name, which determines its precedence. By default the block wins over all late samples, like
+ * the in-order samples that it replaces.
  */
 function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
   const { ports, setup } = state

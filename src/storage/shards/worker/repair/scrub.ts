@@ -36,7 +36,10 @@ const timeShare = 0.02
 
 export class Scrub {
   readonly #deps: ScrubDependencies
-  /** Apart from the worker's other jobs, so that a repair neither waits for a long compaction nor delays a snapshot. */
+  /**
+   * A queue separate from the worker's other jobs, so that a repair neither waits for a long compaction nor delays a
+   * snapshot.
+   */
   readonly #jobs: WorkerJobs
   #started = 0
   #timer: Timer
@@ -111,7 +114,7 @@ export class Scrub {
     this.#timer = clock.after(waitMs, this.#step)
   };
 
-  /** @param verified blocks to leave out. Gets those that have been read. */
+  /** @param verified the blocks to skip. Blocks are added to this set as they are checked. */
   *#steps(only: number | null, verified: Set<string>): Steps {
     const { shards, blocks, manifests } = this.#deps
     blocks.reload()
