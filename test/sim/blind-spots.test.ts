@@ -149,6 +149,27 @@ describe('a sender', { timeout: 120_000 }, () => {
   })
 })
 
+describe('an empty job with a rule absent(up)', { timeout: 120_000 }, () => {
+  it.each([
+    { name: 'is left to that rule', sent: [], notifications: 0 },
+    { name: 'notifies if an agent keeps that rule from firing', sent: [up('m')], notifications: 1 },
+  ])('$name', async ({ sent, notifications }) => {
+    const estate = estateOf()
+    estate.jobs['node'] = ['h']
+    estate.rules = { Gone: 'absent(up{job="node"})' }
+    estate.setPage('h', 'm 1')
+    estate.addAgent(sent)
+    estate.start()
+    await estate.pass(4)
+    estate.jobs['node'] = []
+    await estate.pass(4)
+    await estate.restart(3)
+    await estate.pass(4)
+    expect(labelsOf(estate)).toEqual([{ job: 'node' }])
+    expect(estate.notifications).toHaveLength(notifications)
+  })
+})
+
 describe('a rule', { timeout: 120_000 }, () => {
   it.each([
     {
@@ -202,7 +223,7 @@ describe('a rule', { timeout: 120_000 }, () => {
   })
 
   it.each([
-    { after: 'http_backlog_requests', listed: [{ metric: 'http_backlog', rule: 'Rule', rule_group: 'Rule' }] },
+    { after: 'http_backlog_requests', listed: [{ metric: 'http_backlog', rule: 'Rule', rule_group: 'own' }] },
     { after: 'http_backlog_errors', listed: [] },
     { after: 'http_blocked', listed: [] },
   ])('whose OTLP metric is followed by $after', async ({ after, listed }) => {

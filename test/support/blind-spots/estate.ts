@@ -21,6 +21,8 @@ export type EstateOptions = Readonly<{
   lookbackMs: number
   /** In lookbacks. The default of a server is 12. */
   expectAfter: number
+  /** Scrapes, evaluations and requests of each agent in a lookback. The default is 5, as on a server. */
+  intervalsPerLookback?: number
   retentionMs?: number
 }>
 
@@ -71,7 +73,7 @@ export class Estate {
   }
 
   get intervalMs(): number {
-    return this.options.lookbackMs / 5
+    return this.options.lookbackMs / (this.options.intervalsPerLookback ?? 5)
   }
 
   setPage(host: string, text: string): void {
@@ -96,7 +98,8 @@ export class Estate {
       return { job_name: job, http_sd_configs: [{ url: `http://sd-${job}/`, refresh_interval: interval }] }
     })
     const main = {
-      global: { scrape_interval: interval, evaluation_interval: interval },
+      // The groups have their own interval. This one decides how often their selectors are checked
+      global: { scrape_interval: interval, evaluation_interval: `${lookbackMs / 5}ms` },
       rule_files: ['/rules.yml'],
       scrape_configs: [{ job_name: 'promhive', static_configs: [{ targets: ['self:80'] }] }, ...discovered],
       blind_spots: { exempt: this.exempt },
@@ -104,12 +107,12 @@ export class Estate {
 
     const { groups } = parse(blindSpotRuleFile)
     Object.assign(groups[0].rules[0], { for: `${lookbackMs}ms`, keep_firing_for: `${2 * lookbackMs}ms` })
-    groups.push(
-      ...Object.entries(this.rules).map(([name, expr]) => ({
-        name,
-        rules: [{ [name.includes(':') ? 'record' : 'alert']: name, expr }],
-      })),
-    )
+    const rules = Object.entries(this.rules).map(([name, expr]) => ({
+      [name.includes(':') ? 'record' : 'alert']: name,
+      expr,
+    }))
+    groups.push({ name: 'own', rules })
+    for (const group of groups) group.interval = interval
 
     const files = { '/prometheus.yml': JSON.stringify(main), '/rules.yml': JSON.stringify({ groups }) }
     const flags = [
@@ -137,7 +140,7 @@ export class Estate {
   async pass(lookbacks: number): Promise<string[]> {
     const messages = new Set<string>()
     for (let step = 0; step < lookbacks * 5; step++) {
-      await this.world.clock.advance(this.intervalMs)
+      await this.world.clock.advance(this.options.lookbackMs / 5)
       for (const { message } of this.lists().flat()) messages.add(message)
     }
     // A month would otherwise fill the memory
