@@ -1,7 +1,8 @@
-// The settings with which a server returns the memory of a burst of queries. glibc and V8 read them only when a process
-// starts, so they are in its environment. The launchers of the package and the image set them; otherwise the process
-// replaces itself with one that has them. This file runs on old versions of Node, so it uses nothing newer than Node
-// 18.
+// Settings for glibc's allocator and V8 that make a server return memory to the system after a burst of queries. Both
+// read them only when a process starts, so they are environment variables. The launchers of the package and the image
+// set them. Otherwise the process restarts itself with them, by execve.
+//
+// This file also runs on old versions of Node, so it uses nothing newer than Node 18.
 
 const allocatorSettings = {
   // By default, each thread gets an arena, which keeps what the thread frees. With a single one, workers would wait for
@@ -15,6 +16,7 @@ const allocatorSettings = {
 const youngSpaceFlag = '--max-semi-space-size=4'
 
 const servers = ['serve', 'try', 'alertmanager', 'pushgateway']
+/** The variable that marks a process which has already restarted itself. */
 const restarted = 'PROMHIVE_RESTARTED'
 
 /**
@@ -40,12 +42,15 @@ export const shellSettings = [
   'esac',
 ].join('\n')
 
-/** Returns only if this process is to go on. Its id, arguments and standard streams stay the same. */
+/**
+ * Restarts the process if settings are missing, in which case this call does not return. The process keeps its id,
+ * arguments and standard streams.
+ */
 export function applyMemorySettings() {
   restartWithSettings()
 
-  // The main thread's heap has its size now. The flag would override the limits of other threads, and make V8 refuse
-  // compiled code
+  // The flag has sized the main thread's heap by now, so reset it. Otherwise it would override the limits of other
+  // threads, and make V8 refuse the cached compiled code
   const words = [...(process.env['NODE_OPTIONS'] ?? '').split(' '), ...process.execArgv]
   if (words.findLast((word) => /max.semi.space/.test(word)) === youngSpaceFlag)
     process.getBuiltinModule('node:v8').setFlagsFromString('--max-semi-space-size=0')
@@ -53,15 +58,17 @@ export function applyMemorySettings() {
 
 function restartWithSettings() {
   const { env, argv, execArgv, execPath } = process
-  // From version 2.39, glibc removes its settings if the binary of Node has capabilities, such as that for port 443
+  // Restart only once, even if settings are still missing. From version 2.39, glibc removes its variables if the binary
+  // of Node has capabilities, such as the one for binding port 443
   if (restarted in env) return void delete env[restarted]
   const missing = missingSettings(env, argv[2])
   if (process.platform !== 'linux' || Object.keys(missing).length === 0) return
-  // All other file descriptors would be closed, and a debugger would lose the process
+  // Do not restart if the process has inherited further file descriptors, which execve would close. Flags for Node
+  // prevent it too, because a debugger would lose the process
   const hasDescriptors =
     process.channel !== undefined || 'LISTEN_FDS' in env || argv.some((word) => /\/(dev|proc\/self)\/fd\//.test(word))
   if (hasDescriptors || execArgv.length > 0) return
-  // Node's permission model may forbid it
+  // Node's permission model may forbid execve
   if (Object.hasOwn(process, 'permission')) return
   process.execve?.(execPath, [execPath, ...argv.slice(1)], { ...env, ...missing, [restarted]: '1' })
 }

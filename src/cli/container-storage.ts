@@ -20,7 +20,8 @@ export function warnOfTemporaryStorage(path: string, logger: Logger): void {
 
 /**
  * The kind of storage that holds a path, if it does not outlast the container; otherwise null.
- * @param path absolute and without links. @param mountinfo see proc_pid_mountinfo(5).
+ * @param path absolute and without symbolic links.
+ * @param mountinfo the text of /proc/self/mountinfo; see proc_pid_mountinfo(5).
  */
 export function temporaryStorage(path: string, mountinfo: string): string | null {
   let holder = { source: '', mountPoint: '/', type: '' }
@@ -32,8 +33,8 @@ export function temporaryStorage(path: string, mountinfo: string): string | null
   if (holder.mountPoint === '/') return "the container's own files"
   if (holder.type === 'tmpfs') return 'memory'
   if (/\/kubernetes\.io~empty-dir\//.test(holder.source)) return 'an emptyDir volume'
-  // An engine creates such a volume for the image's VOLUME if nothing is mounted there. The next container gets a new
-  // one
+  // A container engine creates such a volume for the image's VOLUME if nothing is mounted there. The next container
+  // gets a new one
   if (/\/volumes\/[0-9a-f]{64}(\/_data)?$/.test(holder.source)) return 'an anonymous volume'
   return null
 }

@@ -58,7 +58,8 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   const listed = files.list()
   for (const target of targets) {
     const { instance, __metrics_path__: path = '' } = target.labels
-    // Another node's target is no duplicate. Up to release 0.9, only the name of an exporter said whose it is
+    // Another node's target is no duplicate. Targets that releases up to 0.9 have added lack the node label, so only an
+    // exporter's name shows which node it belongs to
     const isOfOtherNode = (other: ListedTarget): boolean => {
       if (nodeName === null) return false
       if (other.node !== null) return !files.isOwnNode(other.node)
@@ -191,8 +192,8 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
 
   const files = new TargetFiles(directory, io)
   const listed = files.list()
-  // In a hive, several nodes may have a target at a loopback address. That address stands for this node's target, and
-  // otherwise for one that has no name of its own
+  // In a hive, several nodes may have a target at the same loopback address. The address then selects this node's
+  // target. If this node has none, it selects a target without a name of its own, whose `instance` is that address
   const nodeName = argument !== null && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const onAllNodes = listed.filter(isMatching)
   const hasOwnTarget = onAllNodes.some(({ node }) => files.isOwnNode(node))

@@ -1,4 +1,8 @@
-// The argument of `promhive add` and `promhive remove`.
+// Parses the argument of `promhive add` and `promhive remove`:
+//
+//   HOST                                          a machine, on which exporters are looked for
+//   HOST:PORT, or a URL that ends in /metrics     one exporter
+//   any other URL                                 a web site, which is only probed for being up
 import { isIPv6 } from 'node:net'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { portOf } from '../init/exporters.ts'
@@ -31,7 +35,8 @@ export function parseArgument(given: string): Argument {
       `cannot use ${text}: an exporter with parameters needs a job in prometheus.yml`,
     )
   if (hasScheme && !isMetrics) return { kind: 'site', url }
-  // As `init` writes it, so that this machine is not added a second time. A certificate may need the name
+  // `init` writes this machine as 127.0.0.1, so use the same spelling, or it would be added twice. With HTTPS the name
+  // stays, because the certificate may be issued for it
   if (url.hostname === 'localhost' && url.protocol === 'http:') url.hostname = '127.0.0.1'
   if (hasScheme) return { kind: 'exporter', url }
   url.pathname = '/metrics'

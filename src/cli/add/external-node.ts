@@ -1,5 +1,5 @@
-// A node with external NATS servers shares no target files, and so leaves no marker with its name in their directory.
-// `promhive add` takes the name from the flags with which the directory's server starts.
+// Finds this machine's node name for `promhive add`, in a hive with external NATS servers. Such a node shares no target
+// files, and so writes no marker file with its name beside them. The name is taken from the server's flags instead.
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +11,10 @@ import { serviceDirectory } from '../init/setup.ts'
 import { flagsIn, startFile } from '../init/start-file.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 
-/** Null unless the flags have --cluster.nats. The default name lacks its port, which `__promhive_node__` may omit. */
+/**
+ * Null unless the flags have --cluster.nats. A node's default name is `host:port`. This returns only the host then,
+ * which the label `__promhive_node__` accepts too.
+ */
 export function externalNodeName(directory: string, io: ToolIo): string | null {
   const words =
     directory === serviceDirectory

@@ -1,6 +1,6 @@
-// The targets of a directory that `promhive init` wrote. Each added target is a file for file_sd_configs.
-// With one file for all, `add` would have to rewrite what people have edited, and two commands at once could lose a
-// target.
+// Lists, adds and removes the scrape targets in a directory that `promhive init` wrote. Each added target gets a file
+// of its own, which file_sd_configs reads. With one file for all, `add` would have to rewrite what people have edited,
+// and two commands at once could lose a target.
 import { hash } from 'node:crypto'
 import {
   accessSync,

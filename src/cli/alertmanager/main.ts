@@ -1,5 +1,5 @@
-// `promhive alertmanager`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid flags,
-// as in Alertmanager).
+// `promhive alertmanager`: parses the command line, sets up the logger and signals, and runs the server.
+// Exit codes: 0 orderly shutdown, 1 failure or invalid flags.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { errnoOf } from '../../core/base/file-errors.ts'
 import { clientBytes, compileLimit } from '../../core/base/memory/client-memory.ts'
@@ -43,6 +43,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
   try {
     const limitBytes = memoryLimit(1)
     compileLimit.bytesMax = clientBytes(limitBytes, 'requests')
+    // By default, alerts may take up to half of the memory
     server = new AlertmanagerServer(alertmanagerSettings(flags, features, limitBytes / 2, limitBytes), logger)
     logger.info(
       { version: buildInfo.version, node: process.version, config: flags['config.file'] },
@@ -71,7 +72,10 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
   }
 }
 
-/** Starts the thread that will watch this one. Null if that fails, which must not keep the Alertmanager from paging. */
+/**
+ * Starts the thread that detects a stuck main thread, and returns the function that begins the watch. Returns null if
+ * the thread cannot start, because that must not keep the Alertmanager from paging.
+ */
 async function startWatcher(logger: Logger): Promise<((options: StallOptions) => void) | null> {
   const compute = nodeCompute()
   try {

@@ -1,4 +1,4 @@
-// `alert query`, `alert add`.
+// `promhive amtool alert query` and `alert add`. `words` are the matchers or labels on the command line.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { parseMoment } from '../../core/model/moment.ts'
 import type { ListedAlert } from './client.ts'

@@ -1,5 +1,5 @@
-// `check-config`: reports all problems with their positions, and settings that are accepted but will not work as they
-// say.
+// `promhive amtool check-config`: reports all problems of Alertmanager configurations with their positions. It also
+// warns of settings that are accepted but will not work as written.
 import { templateData } from '../../alerting/alertmanager/templates/data.ts'
 import type { Templates } from '../../alerting/alertmanager/templates/templates.ts'
 import { Secret } from '../../core/base/secret.ts'
@@ -46,7 +46,7 @@ export function checkConfigs(files: readonly string[], { mode, envOf, io }: Sess
 }
 
 /**
- * Executes the templates of receivers with an example, because normally they are first executed with a notification.
+ * Executes the templates of receivers with an example. Otherwise a mistake would show only at the first notification.
  */
 function templateMistakes({ receivers }: AlertmanagerConfig, templates: Templates, clock: Clock): string[] {
   const data = templateData(sampleNotification(clock.nowMs()))

@@ -11,7 +11,7 @@ const asked: Readonly<Record<string, (program: Command) => string>> = {
   '--help-man': manPage,
 }
 
-/** The requested text, or null if the command line does not request one. */
+/** The completion script or man page that the command line asks for; null if it asks for neither. */
 export function generated(program: Command, argv: readonly string[]): string | null {
   const wanted = argv.find((word) => Object.hasOwn(asked, word))
   return wanted === undefined ? null : asked[wanted]!(program)

@@ -1,4 +1,4 @@
-// Prints answers in the formats simple, extended and json. Source: alertmanager cli/format.
+// Prints API responses in amtool's formats simple, extended and json. Source: alertmanager cli/format.
 import { escapeJson } from '../../core/base/escapes.ts'
 import { fixedZone } from '../../core/base/time-zone.ts'
 import { printMatcher, printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'

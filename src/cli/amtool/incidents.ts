@@ -53,6 +53,7 @@ function filterOf(
   { since, until, receiver, state, undelivered }: IncidentFlags,
   session: Session,
 ): Parameters {
+  // A duration such as 12h means that long ago. Any other text is passed on for the server to parse as a time
   const timeOf = (text: string): string => {
     const { ms, problem } = parseDuration(text)
     return problem === null ? String((session.nowMs() - ms) / 1000) : text

@@ -23,7 +23,7 @@ import { templatesOf } from './templates.ts'
 
 export type ReceiverTest = Readonly<{
   configFile: string
-  /** '' = all, `slack`, or `slack[1]`. */
+  /** Which integrations of the receiver to test, such as `slack` or `slack[1]`; '' for all. */
   integration: string
   resolved: boolean
   externalUrl: string

@@ -1,4 +1,4 @@
-// `config routes show`, `config routes test`.
+// `promhive amtool config routes show` draws the routing tree, and `config routes test` finds an alert's receivers.
 import { matchesAll, printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { Route } from '../../alerting/alertmanager/routing/route.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -17,7 +17,7 @@ function wholeTree(route: Route): Branch {
   return { text, branches: route.routes.map(wholeTree) }
 }
 
-/** The routes that an alert takes. The last ones name their receivers. */
+/** The tree of the routes that an alert takes. Only its leaves name their receivers. */
 function matchingTree(route: Route, labels: Labels): Branch {
   const branches: Branch[] = []
   for (const child of route.routes) {

@@ -1,4 +1,5 @@
-// `silence add --schedule`, and `silence schedule list`, `skip` and `end`. Only Promhive's Alertmanager has schedules.
+// `silence add --schedule`, and `silence schedule list`, `skip` and `end`. A schedule is a silence that repeats by a
+// cron expression, and a window is one of its periods. Only Promhive's Alertmanager has schedules.
 import {
   isDay,
   schedulePath,
@@ -21,7 +22,7 @@ import { matchersOf, pairsOf } from './matchers.ts'
 import type { Session } from './session.ts'
 import { printWarnings, toApiMatcher, type SilenceToAdd } from './silences.ts'
 
-/** Empty if not given. */
+/** A flag that is not given is ''. */
 export type ScheduleFlags = Readonly<{ schedule: string; timezone: string; firstDay: string; lastDay: string }>
 
 function refuse(message: string): never {
@@ -131,7 +132,10 @@ async function supported<T>(response: Promise<T>): Promise<T> {
   }
 }
 
-/** The runtime goes by the name that /etc/localtime links to. A container may have mounted another zone there. */
+/**
+ * The name of this machine's time zone. Node takes it from the link /etc/localtime, but a container may have mounted
+ * another zone's data there. So the name counts only if its offsets match the local ones for the next year.
+ */
 function machineZoneName(): string {
   // The runtime has no name for a zone that it does not know
   const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone

@@ -14,6 +14,7 @@ export type Session = Readonly<{
   printer: ReturnType<typeof printerOf>
   /** The syntax of matchers, which --enable-feature selects. */
   mode: MatcherMode
+  /** Gives the environment variables to expand in a configuration file, with --config.expand-env. */
   envOf?: FileEnvironment
   nowMs: () => number
   io: ToolIo

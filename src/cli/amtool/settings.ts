@@ -1,12 +1,12 @@
-// Reads flags from configuration files: `output: extended`, `alertmanager.url: http://am:9093`. Source: alertmanager
-// cli/config.
+// Reads the defaults of amtool's flags from its YAML files, with lines such as `output: extended` or
+// `alertmanager.url: http://am:9093`. Source: alertmanager cli/config.
 import type { Command } from 'commander'
 import { PromhiveError, messageOf } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import type { CheckIo } from '../tool/check/io.ts'
 
-/** The user's file comes before that of the machine. Debian's package has both in other places. */
+/** The files in order of priority: the user's, then the machine's. The paths with `prometheus` are those of Debian. */
 export function settingsFiles(
   home: string,
   { APPDATA = '', ProgramData = '' }: Readonly<Record<string, string | undefined>> = {},

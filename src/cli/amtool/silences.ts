@@ -1,4 +1,4 @@
-// `silence query`, `add`, `update`, `expire`, `import`.
+// `promhive amtool silence query`, `add`, `update`, `expire` and `import`. `words` are the matchers that were typed.
 import type { ScheduleWarnings } from '../../../protocols/http/schedules.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { PromhiveError, messageOf } from '../../core/base/errors.ts'

@@ -1,5 +1,6 @@
 // `promhive chaos`: runs real nodes, nats-servers and Alertmanagers, and causes faults.
-// Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
+// With --node and --pid, it tests an installation that the user names instead.
+// Exit codes: 0 all guarantees held, 1 a guarantee was violated, or the command line is invalid.
 import { writeFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError } from 'commander'
 import { messageOf } from '../../core/base/errors.ts'
@@ -20,6 +21,7 @@ type Options = Readonly<{
   pid: readonly number[]
   kill?: true
 }>
+/** The default of --seconds for an installation that the user names with --node. */
 const namedSeconds = 15
 
 function wholeNumber(text: string): number {
@@ -101,8 +103,8 @@ export async function chaos(argv: readonly string[]): Promise<number> {
       console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? '')}`)
     return 0
   }
-  // When the user interrupts this program, the exit handler of an installation ends all programs that were started.
-  // A second signal, which npm and shells send after that of the terminal, must not interrupt the handler
+  // On a signal, `process.exit` runs the test installation's exit handler, which ends all programs that it has started.
+  // The listeners stay, so that a second signal, as npm and shells send after the terminal's, cannot interrupt it
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
   const results: Result[] = []
   if (options.node.length > 0) {

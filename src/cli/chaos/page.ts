@@ -1,4 +1,4 @@
-// Writes the report as a single HTML page: figures, and a timeline of the events in each scenario.
+// The report of `promhive chaos` as a single HTML page: figures, and a timeline of the events in each scenario.
 import { cells, titles } from './report.ts'
 import type { Result } from '../../simulation/chaos/scenario.ts'
 import type { TimelineEvent } from '../../simulation/chaos/timeline.ts'
@@ -90,6 +90,6 @@ function mark(
   return `<g><rect x="${from.toFixed(1)}" y="${top + 2}" width="${length.toFixed(1)}" height="${laneHeight - 4}" rx="3" fill="var(--${colour})" fill-opacity=".6"/>${label}${title}</g>`
 }
 
-/** Order of the lanes: the whole installation first, then programs, hosts, and people. */
+/** The order of lanes: the whole installation (`all`), programs, hosts (such as `h1`), then `pager` and `rules`. */
 const order = (lane: string): number =>
   lane === 'all' ? 0 : /^h\d/.test(lane) ? 2 : lane === 'pager' || lane === 'rules' ? 3 : 1

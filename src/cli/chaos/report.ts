@@ -1,4 +1,4 @@
-// The report of several scenarios as text: a line for each, and the broken promises.
+// The report of `promhive chaos` as text: a row of figures for each scenario, and then the violated guarantees.
 import { appendAll } from '../../core/base/append-all.ts'
 import { largest } from '../../core/base/extremes.ts'
 import type { Figures } from '../../simulation/chaos/findings.ts'

@@ -28,7 +28,7 @@ export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Rec
           commands: Object.fromEntries(shells.map((name) => [name, { flags: [], commands: {} }])),
         },
       }
-      // Without a command, promhive serves
+      // Without a command, `promhive` runs `serve`, so the top level has its flags
       io.write(
         completionScript(shell, { command: 'promhive', function: '_promhive' }, { flags: serve.flags, commands }),
       )

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import type { FlagSpec } from '../../config/flag-parser.ts'
 
-/** `name` includes the dashes. `values`: the allowed ones, if they are a list. */
+/** `name` includes the dashes. `values` is set if the flag accepts only a fixed list of values. */
 export type Flag = Readonly<{ name: string; values?: readonly string[] | undefined }>
 export type CommandTree = Readonly<{ flags: readonly Flag[]; commands: Readonly<Record<string, CommandTree>> }>
 

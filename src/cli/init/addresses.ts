@@ -5,7 +5,7 @@ import { isFree } from '../../core/ports/node/net/free-port.ts'
 import { wellKnownPorts } from './exporters.ts'
 import { isLoopback } from './loopback.ts'
 
-/** A loopback address with the usual port, or with a later one if another program, such as a Prometheus, has that. */
+/** A loopback address with the usual port. If another program, such as a Prometheus, has it, a later port is used. */
 export async function freeAddress(usualPort: number, taken: readonly string[]): Promise<string> {
   for (let port = usualPort; port < usualPort + 100; port++) {
     const isReserved = port !== usualPort && (wellKnownPorts.includes(port) || port === 9093 || port === 9094)
@@ -29,7 +29,7 @@ export function isOfThisMachine(address: string): boolean {
   )
 }
 
-/** Where people reach a listener. One on loopback has the same URL through a forwarded port. */
+/** The URL at which people reach a listener. A loopback address is kept, since it also works with a forwarded port. */
 export const urlOf = (address: string): string => `http://${address.replace(allInterfaces, `${hostname()}:`)}`
 
 /** The path below which a server with this external URL serves: '' or `/promhive`. */

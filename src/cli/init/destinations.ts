@@ -60,8 +60,8 @@ function mailTo({ to, server, user, from }: Mail, password: Destination['options
 }
 
 /**
- * @param readSecret if given, a password is copied from its file, which the user of a service might not be allowed to
- * read.
+ * @param readSecret if given, the SMTP password is copied into the configuration instead of naming its file. That is
+ * for a service, whose user might not be allowed to read the file.
  */
 export function destinationsOf(flags: DestinationFlags, readSecret?: (path: string) => string): Destination[] {
   const found = services.flatMap(({ flag, integration, key }): Destination[] => {
@@ -91,7 +91,7 @@ export function destinationsOf(flags: DestinationFlags, readSecret?: (path: stri
   return [mailTo(mail, password), ...found]
 }
 
-/** @param answers those of earlier attempts by question, which are offered as defaults. The new ones are added. */
+/** @param answers the answers of earlier attempts, by question. They are offered as defaults, and updated here. */
 export async function askForDestinations(dialog: Dialog, answers: Map<string, string>): Promise<Destination[]> {
   const ask = async (question: string, otherwise?: string): Promise<string> => {
     const answer = await dialog.ask(question, answers.get(question) ?? otherwise)

@@ -4,7 +4,7 @@ import { Writable } from 'node:stream'
 import { PromhiveError } from '../../core/base/errors.ts'
 
 export interface Dialog {
-  /** Without `otherwise`, the question is repeated until the answer is not empty. Rejects if the input ends. */
+  /** `otherwise` is the default. Without one, an empty answer repeats the question. Rejects if the input ends. */
   ask(question: string, otherwise?: string): Promise<string>
   /** Does not show what is typed. */
   askSecret(question: string): Promise<string>

@@ -6,8 +6,8 @@ import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
 import type { Http } from '../../core/ports/http.ts'
 
 /**
- * `prefix`: that of the exporter's own metrics. `upMetric` is 0 while the exporter cannot reach the program that it
- * watches.
+ * `prefix` begins the names of the exporter's own metrics. `upMetric` names a metric that is 0 while the exporter
+ * cannot reach the program that it watches.
  */
 type KnownExporter = Readonly<{ job: string; port: number; prefix: string; upMetric?: string }>
 
@@ -50,7 +50,10 @@ export const portOf = (url: URL): string => url.port || (url.protocol === 'https
 /** A name, optional labels, a value and an optional timestamp. */
 const sampleLine = /^[a-z_:][\w:]*(\s*\{.*\}\s*|\s+)[-+]?((\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?|inf(inity)?|nan)(\s+-?\d+)?$/i
 
-/** Types are optional, and handwritten exporters often leave them out. Then all but comments must be samples. */
+/**
+ * Whether a text is in Prometheus' exposition format. Handwritten exporters often leave out the TYPE lines. Every line
+ * must then be a comment or a sample.
+ */
 function isExposition(text: string): boolean {
   if (text.includes('\n# TYPE ')) return true
 

@@ -9,7 +9,7 @@ import { serveFlags, type Setup } from './setup.ts'
 import { startFile, startFileText } from './start-file.ts'
 import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 
-/** Users' scripts rely on these names. So rules.yml becomes rules/machines.yml only in the setup of a service. */
+/** Users' scripts rely on these names, so they stay. Only a service has rules/machines.yml in place of rules.yml. */
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {

@@ -1,4 +1,5 @@
-// Reads the values of flags and answers. Each function throws an InvalidArgumentError that says what is expected.
+// Parses the values of the flags of `promhive init`, and the answers to its questions. Each function throws an
+// InvalidArgumentError that says what is expected.
 import { InvalidArgumentError } from 'commander'
 import { parseDuration } from '../../core/model/duration.ts'
 
@@ -14,13 +15,13 @@ export function readPorts(text: string): number[] {
 
 export function readPercent(text: string): number {
   const percent = /^\d+(\.\d+)? ?%?$/.test(text) ? parseFloat(text) : NaN
-  // 0.9 is far more likely to mean 90 % than what it says
+  // Values between 0 and 1 are refused, because 0.9 most likely means 90 % and not 0.9 %
   if (!(percent === 0 || (percent >= 1 && percent < 100)))
     throw new InvalidArgumentError('It must be a percentage such as 90.')
   return percent
 }
 
-/** The rules have windows of five minutes, which need several samples. */
+/** At most 2m, because the generated rules have windows of five minutes, which need several samples. */
 export const readInterval = (text: string): number => readDuration(text, 1_000, 120_000, 'from 1s to 2m')
 
 export function readAddress(text: string): string {
@@ -32,7 +33,7 @@ export function readAddress(text: string): string {
 
 export const readDownAfter = (text: string): number => readDuration(text, 1_000, 86_400_000, 'from 1s to 1d')
 
-/** The lower bound catches `6m`, which is not six months. */
+/** The lower bound catches `6m`, which means six minutes and not six months. */
 export const readRetention = (text: string): number =>
   readDuration(text, 86_400_000, Infinity, 'of at least a day, such as 90d or 1y')
 

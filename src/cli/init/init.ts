@@ -1,6 +1,6 @@
-// `promhive init`: from nothing to the files of a server that monitors this machine, and with --service to the running
-// server. The test notification is sent before anything is written, so that a wrong password leaves no files that a
-// second attempt must keep.
+// `promhive init`: writes the configuration of a server that monitors this machine. With --service, it also installs
+// and starts a systemd service. The test notification is sent before anything is written: `init` overwrites no file, so
+// a file with a wrong password would block a second attempt.
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
@@ -149,7 +149,7 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
     tryOut(destinations, flags.test && !flags.dryRun, externalUrl, io)
   const heartbeat = flags.heartbeat?.trim()
   const isReached = (webhook: string): Promise<boolean> => isSent(destinationsOf({ webhook }))
-  // Scripts that pipe their answers do not expect this question
+  // Ask for a heartbeat URL only on a terminal, because scripts that pipe their answers do not expect the question
   const offersHeartbeat = isService && !flags.yes && process.stdin.isTTY
   if ((given.length > 0 && !(await isSent(given))) || (heartbeat !== undefined && !(await isReached(heartbeat))))
     throw new PromhiveError(

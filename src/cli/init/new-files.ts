@@ -22,8 +22,8 @@ export function printContents(files: readonly NewFile[], io: ToolIo): void {
 }
 
 /**
- * @param groupId of a service that must be able to read everything, whatever the umask is. Null: secrets are for their
- * owner alone.
+ * @param groupId the group of a service that must be able to read all files, whatever the umask is. If it is null,
+ * only the owner may read the secret files.
  * @param check runs at the end. If it throws, the files are removed.
  */
 export function writeAll(files: readonly NewFile[], groupId: number | null, check?: () => void): void {

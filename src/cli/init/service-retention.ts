@@ -1,4 +1,5 @@
-// The retention that a server gets from its flags and files, for commands that hand samples to another server.
+// Works out a server's retention from its flags and files, without running it. Commands that hand samples to a server,
+// such as `join` and `migrate`, use this to warn of what that server would remove.
 import { noRetentionRules } from '../../core/model/retention-rules.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'

@@ -8,7 +8,7 @@ import { isLoopback } from './loopback.ts'
 
 export { serviceDirectory }
 export const flagsFile = `${serviceDirectory}/promhive.env`
-/** Unlike `flagsFile`, in which every user's tools find the service, this file is private. */
+/** For secrets: this file is private. `flagsFile` is readable by all, so that every user's tools find the service. */
 export const variablesFile = `${serviceDirectory}/variables.env`
 export const dataDirectory = '/var/lib/promhive'
 export const defaultBlackboxAddress = '127.0.0.1:9115'
@@ -43,8 +43,8 @@ export function serveFlags(
 ): string[][] {
   const at = (name: string): string => join(directory, name)
 
-  // Without a password, the server's pages may change anything only on loopback. If they may not, the links in
-  // notifications lead to the Alertmanager's own address instead
+  // The server's web pages may make changes, such as silences, only with a password or on loopback. Otherwise the links
+  // in notifications lead to the Alertmanager's own address instead
   const allowsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
   const alertmanagerUrl = allowsSilences ? externalUrl : urlOf(alertmanagerAddress) + prefixOf(externalUrl)
 

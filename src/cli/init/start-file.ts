@@ -1,11 +1,14 @@
-// The file in which `promhive init` leaves the flags for `promhive start` and for the tools. Each line is one flag as
-// it is, so that no value needs quotes.
+// The file in which `promhive init` stores the server's flags, for `promhive start` and for the tools. Each line is one
+// flag and is taken literally, so no value needs quotes.
 import { statSync } from 'node:fs'
 
-/** Not the name of the service's file, so that root cannot start a second server on the service's data by accident. */
+/** The service's file has another name, so that root cannot start a second server on its data by accident. */
 export const startFile = 'promhive.flags'
 
-/** Whether another user than this one or root owns the file. Its flags could open a server, or misdirect a tool. */
+/**
+ * Whether the file belongs to neither this user nor root. Such a file is not trusted: its flags could expose a server,
+ * or send a tool to another one.
+ */
 export function isOfOtherUser(path: string, uid = process.getuid?.()): boolean {
   const owner = statSync(path, { throwIfNoEntry: false })?.uid ?? 0
   return uid !== undefined && owner !== uid && owner !== 0

@@ -34,8 +34,8 @@ export function machineRules(
   backtestCommand: string,
   found: readonly Exporter[] = [],
 ): string {
-  // Also for exporters that were not found, because `promhive add` may find them later. Their missing metrics deserve
-  // no warning
+  // Exporters that were not found get rules too, because `promhive add` may find them later. An annotation turns off
+  // the warning that their metrics are missing
   const optional = (job: string): string =>
     found.some((exporter) => exporter.job === job)
       ? ''

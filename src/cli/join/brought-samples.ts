@@ -1,4 +1,5 @@
-// Says before a join what the hive's retention will remove of the samples that this machine already has.
+// A joining machine may bring samples of its own into the hive. This checks beforehand which of them the hive's
+// retention would remove.
 import { resolve } from 'node:path'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import { upgradeForArrivals } from '../../../protocols/bus/older-members.ts'
@@ -15,7 +16,7 @@ import { contentOf, type MemberFiles } from './member-files.ts'
 import { dataOf, type NodeService } from './node-service.ts'
 
 export type BroughtSamples = Readonly<{
-  /** Why the hive would remove some of them before anybody can react; null if it would not. */
+  /** Why the hive would remove some of the samples before anybody can react; null if it would not. */
   problem: string | null
   warnings: readonly string[]
 }>
@@ -53,7 +54,7 @@ function immediateLoss(
 ): string | null {
   const ageMs = nowMs - smallest(metas.map(({ minTime }) => minTime))
   const brought = `this machine has samples that are ${Math.floor(ageMs / dayMs)} days old`
-  // A server with the same retention that has just been stopped may have a block that has expired since
+  // Allow one more day: a server with the same retention may have been stopped just before a block expired
   if (timeMs > 0 && metas.some(({ maxTime }) => nowMs - maxTime > timeMs + dayMs))
     return (
       `${brought}, and the hive would at once remove those older than ${printDuration(timeMs)}, ` +

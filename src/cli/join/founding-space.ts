@@ -8,7 +8,7 @@ import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { readMeta } from '../../storage/tsdb/block/meta.ts'
 import { sharedBytes, sizeOf } from '../migrate/space.ts'
 
-/** For NATS and the spool. */
+/** The space for NATS' streams, and for the records that wait on the node's disk while NATS is down (the spool). */
 const logBytes = 64e6
 
 /** Describes a lack of space, and its remedy; null if there is enough. */
@@ -16,8 +16,9 @@ export function spaceProblem(disk: Disk, directory: string, getsOneShard: boolea
   // The heads may be written as blocks
   const headBytes = sizeOf(directory, ['promhive/shards', 'promhive/log'])
 
-  // Several shards rewrite the blocks of a Prometheus, one at a time. Removing the original frees nothing while it has
-  // a second link in the directory that `promhive migrate` has left
+  // A hive with several shards rewrites the blocks of a Prometheus ("foreign" blocks), one at a time, so it needs room
+  // for the largest. Blocks with a second hard link, in the old directory that `promhive migrate` has left, all count,
+  // because removing the original frees nothing
   const isRewritten = (name: string): boolean =>
     !getsOneShard && ifUsable(() => isForeign(readMeta(disk, `${directory}/${name}`))) === true
   const blocks = blockNames(disk, directory).filter(isRewritten)

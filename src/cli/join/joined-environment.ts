@@ -1,8 +1,8 @@
 // Decides which environment variables the service of a joining machine gets.
 //
-// Those in promhive.env and variables.env arrive with the member's files. But the member may have more, for example
-// from `systemctl edit`. Of these, the proxy's are carried over, unless this machine has a proxy of its own. The others
-// are only named, because they may be meant for that one machine.
+// The variables in promhive.env and variables.env arrive with the files that are copied from a member of the hive. The
+// member may have more, for example from `systemctl edit`. Its proxy variables are carried over, unless this machine
+// has a proxy of its own. The rest are only named in a warning, because they may be meant for that one machine.
 import { join } from 'node:path'
 import { localDirectory, serviceDirectory } from '../../config/init-layout.ts'
 import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'
@@ -20,15 +20,15 @@ type Variable = readonly [name: string, value: string]
 export type JoinedEnvironment = Readonly<{
   /** All variables that the new service will have. */
   variables: Readonly<Record<string, string>>
-  /** What gives the service the carried variables: files, and lines for its unit. */
+  /** The files and the lines for the systemd unit that give the service the member's proxy variables. */
   files: readonly NewFile[]
   unitSettings: readonly string[]
-  /** Like `warnings`, it has no values, which may be secret. */
+  /** Messages for the user. Like `warnings`, they never show a variable's value, which may be secret. */
   notices: readonly string[]
   warnings: readonly string[]
 }>
 
-/** It is in the directory that `cluster pull` leaves alone, because the member does not have this file. */
+/** The member does not have this file, so it goes into the directory that `cluster pull` leaves alone. */
 const proxyFile = join(serviceDirectory, localDirectory, 'proxy.env')
 
 export async function joinedEnvironment(fetched: MemberFiles, service: NodeService): Promise<JoinedEnvironment> {

@@ -1,5 +1,6 @@
-// The configuration files of this machine, by their paths without `host.root`. Each file is written whole or not at
-// all, so a running server never reads a part of one, and an interrupted command can be repeated.
+// Reads and writes the configuration files of this machine. Callers give paths such as /etc/promhive/…, and `locate`
+// adds `host.root`, which is a temporary directory in tests. Each file is written whole or not at all, so a running
+// server never reads a part of one, and an interrupted command can be repeated.
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
@@ -56,7 +57,7 @@ export class MachineFiles implements ConfigFiles {
     this.makeDirectory(dirname(path))
     const directory = this.locate(dirname(path))
     const draft = `${directory}/.draft-${process.pid}`
-    // By descriptor, because another user may own the directory, and could put a link in the draft's place
+    // Work through the descriptor and not the path: another user may own the directory, and could swap in a link
     const descriptor = fs.openSync(draft, 'wx', 0o600)
     try {
       fs.fchownSync(descriptor, uid, gid)

@@ -26,10 +26,11 @@ export type MemberFiles = Readonly<{
   files: readonly ServiceFile[]
   /** Paths that the member could not read. */
   skipped: readonly string[]
+  /** All paths that the member's flags and configuration name. */
   named: NamedPaths
-  /** The named files outside that directory. Null if the member runs release 0.7, which does not send them. */
+  /** The files of `named` outside `serviceDirectory`. Null if the member runs 0.7, which does not send them. */
   outside: ServiceFiles | null
-  /** Those of them that must be equal on all nodes. */
+  /** Digests of the outside files with jobs, rules or routes, which must be equal on all nodes. */
   elsewhere: readonly FileElsewhere[]
   /** Null if the member runs a release before 0.9, which does not send them. */
   variables: ServiceVariables | null
@@ -106,7 +107,7 @@ export function remainingProblems(fetched: MemberFiles, writes: readonly Service
       `this machine has its own version of ${differing.map(({ path }) => path).join(', ')}, which is not overwritten, so move that away`,
     )
 
-  // The absence of a secret would show only at the first page
+  // Check the named files now, because a missing secret of a receiver would show only at the first notification
   const needed = new Set([...named.files, ...named.certificates, ...compared.map(({ path }) => path)])
   const missing = [...needed].filter((path) => !written.has(path) && !own.exists(path))
   if (missing.length > 0) problems.push(`the configuration needs ${missing.join(', ')}, so copy that from a member`)

@@ -27,8 +27,9 @@ export type CommandDependencies = Readonly<{
   dialog: Dialog
   /** Whether a person can answer questions that a script would not expect. */
   isInteractive: boolean
-  /** These two throw if the installation cannot run as a service, or lacks a NATS server. */
+  /** Throws if this installation of Promhive cannot run as a service. */
   checkProgram: () => void
+  /** Rejects if there is no usable nats-server program. */
   checkNats: () => Promise<unknown>
 }>
 
@@ -64,7 +65,10 @@ export class NodeService {
     this.files = new MachineFiles(host)
   }
 
-  /** Null if there is no service yet. @param verb completes "cannot …". */
+  /**
+   * The service's arguments; null if there is no service yet. Throws without root's rights or systemd.
+   * @param verb names the command in the error message "cannot …".
+   */
   readWords(verb: string): string[] | null {
     const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot ${verb}: ${why}`)
     if (!this.host.isSuperuser) throw refusal('run this command with sudo')
@@ -111,7 +115,7 @@ export class NodeService {
     await this.host.systemd.start([serviceUnit])
   }
 
-  /** This is one job of systemd, so the service does not stay down if the command is killed meanwhile. */
+  /** Unlike a stop and a start, this is one systemd job. So the service comes back even if the command is killed. */
   async restart(): Promise<void> {
     await this.host.systemd.reloadUnits()
     await this.host.systemd.restart(serviceUnit)

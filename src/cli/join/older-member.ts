@@ -1,10 +1,11 @@
-// Joining a member of a release before 0.9. It tells neither its environment variables nor the receivers that it
-// reaches through the proxy which they name, so these cannot be copied or tested.
+// Warnings for joining through a member that runs a release before 0.9. Such a member sends neither its environment
+// variables nor the receivers that it reaches through a proxy from its environment. So the proxy cannot be copied, and
+// those receivers cannot be tested.
 import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'
 import { variablesFile } from '../init/setup.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
 
-/** @param variables those that the new service will have. */
+/** @param variables the environment that the new service will have. */
 export function olderMemberWarnings(
   { files, outside }: MemberFiles,
   variables: Readonly<Record<string, string>>,

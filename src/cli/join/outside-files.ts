@@ -39,12 +39,14 @@ export async function planOutside(
   if (outside === null) return { writes: [], removals: [], problems: [], warnings: [] }
   const { files } = deps.service
   const isFree = (path: string): boolean => files.entry(path) === null && !isWithin(path, temporaryDirectories)
-  // A machine may have its own certificates, and a symbolic link is managed by somebody else
+  // Whether an existing file may be replaced. Certificates may not, because a machine may have its own, and neither may
+  // a symbolic link, which somebody else manages
   const isOurs = (path: string): boolean =>
     used.has(path) && !named.certificates.includes(path) && files.entry(path)?.isFile() === true
 
   const differing = outside.files.filter((file) => !files.hasContent(file.path, contentOf(file)))
   const known = new Set([...outside.files.map(({ path }) => path), ...outside.skipped])
+  // Local files that the configuration's patterns would load, although the member does not have them
   const surplus = [...new Set(named.globs.flatMap((pattern) => files.glob(pattern)))]
     .filter((path) => isOutside(path) && !known.has(path) && !isWithin(path, outside.skipped))
     .filter((path) => files.entry(path)?.isDirectory() === false)
@@ -62,7 +64,7 @@ export async function planOutside(
   if (foreign.length > 0)
     problems.push(`this machine would also load ${foreign.join(', ')}, which the member lacks, so move that away`)
 
-  // The files of `elsewhere` must be equal, which `remainingProblems` checks
+  // A difference in a file of `elsewhere` is a problem and not a warning, and `remainingProblems` reports it
   const warnings = differing
     .filter(({ path }) => files.exists(path) && !isOurs(path) && !elsewhere.some((other) => other.path === path))
     .map(({ path }) => `this machine keeps its own ${path}, which differs from the member's`)

@@ -1,7 +1,7 @@
 // `promhive cluster pull`: makes the configuration of this machine's service equal to that of another node.
 //
-// It shows the changes, backs up the old files, writes and checks the new ones, and reloads the service. `words`,
-// the service's command-line arguments, are merely compared.
+// It shows the changes, backs up the old files, writes and checks the new ones, and reloads the service. The service's
+// command-line arguments (`words`) are not copied. A difference in them only causes a warning.
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
@@ -75,7 +75,7 @@ export async function pull(node: string, options: PullFlags, deps: CommandDepend
   await applyChecked(changes, service.groupOf(flags), service)
   if (files.exists(backupDirectory)) io.print(`The old files are in ${backupDirectory}.`)
 
-  // Probes with a new module would otherwise fail
+  // Restart the blackbox exporter if its modules have changed. Otherwise probes with a new module would fail
   if (changes.some(({ path, after }) => after && absolute(path) === blackbox.modulesFile)) await service.restartProber()
   // A process gets its variables only at its start
   const needsRestart = changes.some(({ path }) => absolute(path) === variablesFile)
@@ -172,6 +172,7 @@ async function applyChecked(changes: readonly Change[], gid: number, service: No
 
   try {
     for (const { path, before, after } of changes) {
+      // A file that becomes secret must not keep its old, open mode
       const kept = after?.isSecret && !before?.isSecret ? null : oldAccess.get(path)
       write(path, after, kept)
     }

@@ -59,7 +59,7 @@ export function webPortsOf(flags: ServeFlags): number[] {
 }
 
 /**
- * A member's flags for a new machine, which has its own `host` wherever the member has named itself.
+ * Adapts a member's flags for a new machine: `host` replaces the member's own host in listen addresses and URLs.
  * @param memberHosts the names and addresses of the hive's machines.
  */
 export function inheritedWords(words: readonly string[], host: string, memberHosts: readonly string[] = []): string[] {
@@ -74,7 +74,8 @@ export function inheritedWords(words: readonly string[], host: string, memberHos
     const [, address = '', path = ''] = /^http:\/\/([^/]+:\d+)(.*)$/.exec(text) ?? []
     const { host: before, port } = splitHostPort(address)
     const namesMember = memberHosts.some((name) => `${before}.`.startsWith(`${name}.`))
-    // Another port is that of a proxy. Certificates and single sign-on are tied to the old name
+    // The URL stays if it has another port, which must be a proxy's. It also stays with HTTPS or an access file,
+    // because certificates and single sign-on are tied to the old name
     const isDirect = webPortsOf(flags).includes(Number(port)) && flags['web.access.file'] === ''
     return namesMember && isDirect ? `http://${ownAddress(address)}${path}` : text
   }

@@ -6,6 +6,7 @@ import { checkProgramCanServe } from '../init/service.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { NodeService, type CommandDependencies } from './node-service.ts'
 
+/** @param unanswered the error message if the input ends before a question is answered. */
 export function thisMachine(io: ToolIo, unanswered: string): CommandDependencies {
   return {
     service: new NodeService(nodeHost(toolPorts)),

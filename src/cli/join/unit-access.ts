@@ -1,12 +1,15 @@
-// What the sandbox of a joining service must allow for the member's configuration. On the first machine, `promhive
-// migrate` has taken these settings from the old units.
+// Finds the systemd settings that open a joining service's sandbox as far as the hive's configuration needs: for log
+// files, home directories and low ports. On the first machine, `promhive migrate` has taken them from the old units.
 import { dirname } from 'node:path'
 import type { NamedPaths } from '../../../protocols/bus/member-messages.ts'
 import { isWithin } from './outside-files.ts'
 
 const unprivilegedPortMin = 1024
 
-/** The logs that `join` creates for the service. The member chooses these paths, so others are left to the operator. */
+/**
+ * The log files that `join` creates for the service. The member chooses the paths, and root creates the files, so only
+ * the usual directories are accepted. Other logs are left to the operator.
+ */
 export const creatableLogs = ({ logs }: NamedPaths): string[] =>
   logs.filter((path) => /^\/var\/(log|lib\/prometheus)(\/\w[\w.-]*)+$/.test(path))
 

@@ -178,7 +178,7 @@ export async function cleanUp(
 ): Promise<void> {
   const { disk } = context
   const { account, files, dataDirectory } = plan
-  // A second link would keep Prometheus' blocks on the disk after they have expired
+  // Delete the blocks that are hard links to Prometheus' own. They would keep the data on the disk after it has expired
   for (const ulid of blockNames(disk, dataDirectory))
     if (areHardLinks(`${dataDirectory}/${ulid}/index`, `${plan.prometheus.dataDirectory}/${ulid}/index`))
       context.asUser(account, () => deleteBlock(disk, dataDirectory, ulid))

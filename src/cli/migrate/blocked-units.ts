@@ -1,8 +1,9 @@
 // Keeps the replaced services from starting. Disabling them is not enough: after a `systemctl restart` from habit or by
 // Ansible, they would take Promhive's ports at its next restart. `systemctl mask` fails for units in /etc.
 //
-// The drop-ins apply only while Promhive is enabled. So one atomic change switches sides, and a reboot at any moment
-// starts exactly one of them. The Debian package's scripts recognize the drop-ins by their name and first line.
+// So each old unit gets a drop-in file that makes its start fail, but only while Promhive is enabled. Enabling or
+// disabling Promhive then switches sides atomically, and a reboot at any moment starts exactly one side. The Debian
+// package's scripts recognize the drop-ins by their name and first line.
 import { dirname } from 'node:path'
 import { makeDurableDirectory, replaceFile } from '../../core/ports/disk.ts'
 import type { Host } from '../../core/ports/host.ts'

@@ -12,6 +12,7 @@ export type Context = Host &
   Readonly<{
     print: (text: string) => void
     ask: (question: string, otherwise: string) => Promise<string>
+    /** From this call on, the process ignores a closed terminal and the first Ctrl-C. */
     outliveTerminal: () => void
     /** Throws if a service could not run this installation of Promhive. */
     checkProgramCanServe: () => void

@@ -1,5 +1,5 @@
-// Decides whether `promhive migrate --finish` may remove a block of Prometheus. Promhive's copy of it changes its name
-// when it is merged or made dense, so the absence of that name says nothing.
+// Decides whether `promhive migrate --finish` may remove a block of Prometheus. Looking for the same name in Promhive's
+// directory is not enough: the copy gets a new name when it is merged, or converted to the dense format.
 import { smallest } from '../../core/base/extremes.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
 import { expiredUntilMs, wasEmptied } from '../../storage/retention/expiry-record.ts'
@@ -15,7 +15,7 @@ import { hasSourcesOf, readableMetas } from '../../storage/offline/export/block-
 export function dispensableTest(disk: Disk, old: string, own: string): (ulid: string) => boolean {
   const isHive = disk.exists(`${own}/promhive/member.json`)
   const verified = new Map<string, boolean>()
-  // Reads it all, because a block with damaged chunks still opens
+  // Reads the whole block, because a block with damaged chunks still opens
   const isIntact = ({ ulid }: BlockMeta): boolean => {
     if (!verified.has(ulid)) verified.set(ulid, isIntactBlock(disk, `${own}/${ulid}`))
     return verified.get(ulid)!
@@ -35,8 +35,8 @@ export function dispensableTest(disk: Disk, old: string, own: string): (ulid: st
 }
 
 /**
- * The blocks in `old` that end before all in `own`, and have left no trace there. Release 0.7 did not record an expiry,
- * and a full disk may prevent the record, so only the operator can tell whether they have expired.
+ * The blocks in `old` that are older than all blocks in `own`, and have left no trace there. Release 0.7 did not record
+ * an expiry, and a full disk may prevent the record, so only the operator can tell whether they have expired.
  */
 export function probablyExpired(disk: Disk, old: string, own: string): string[] {
   const fromMs = smallest(readableMetas(disk, own).map(({ minTime }) => minTime))

@@ -12,7 +12,7 @@ import { headFolders } from './samples.ts'
 import { mebibytes, sharedBytes, sizeOf } from './space.ts'
 import { confirm, runSteps } from './steps.ts'
 
-/** A folder gets this name before it is removed, so that an interruption leaves no part of it under its own. */
+/** A folder is renamed to this before it is removed, so that an interruption leaves no partial block or head folder. */
 const trashName = 'promhive-finish.tmp'
 
 export async function finish(context: Context, migration: Migration | null, options: MigrateFlags): Promise<void> {
@@ -43,7 +43,7 @@ export async function finish(context: Context, migration: Migration | null, opti
   if (names.length === 0 && !disk.exists(`${old}/${trashName}`) && !disk.exists(migrationSourceFile(own)))
     return print('There is nothing to remove.')
 
-  // This is no reason to refuse, because a full disk may be why it has ended
+  // Only warn, because Promhive may have stopped for lack of the space that this command frees
   if (!(await isRunning(systemd, ownUnit))) print(`WARNING: ${ownUnit} does not run.`)
   const laterBytes = sharedBytes(old, names)
   print(
@@ -53,7 +53,7 @@ export async function finish(context: Context, migration: Migration | null, opti
 
   const step = {
     title: `Remove the ${names.length} folders that Promhive has taken over from ${old}`,
-    // The confirmation may have taken long
+    // Checks again that the folders are unchanged, because the confirmation may have taken long
     run: () =>
       remove(
         context,

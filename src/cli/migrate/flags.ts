@@ -25,7 +25,7 @@ const pathFlags = [
   'web.user-assets',
 ]
 
-/** The flags in these two sets are `dropped`. */
+/** The flags in these two sets have no counterpart, and end up in `Translation.dropped`. */
 const needlessInPrometheus = new Set([
   'alertmanager.timeout',
   'storage.tsdb.allow-overlapping-blocks',

@@ -111,7 +111,7 @@ async function move(context: Context, recorded: Migration | null, options: Migra
   context.print(blindSpotOffer(migration.plan.prometheus.url))
 }
 
-/** The move changes no rule, so that it cannot cause a new page. */
+/** Only suggests the rule for blind spots. The move adds no rule itself, so that it cannot cause a new page. */
 function blindSpotOffer(url: string): string {
   return `
 Promhive lists blind spots, such as a dead agent or a job that has lost its targets. To be notified of them, let a job

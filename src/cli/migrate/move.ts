@@ -82,8 +82,9 @@ export function moveSteps(context: Context, migration: Migration, options: Migra
 }
 
 /**
- * Precedes a new copy if both sides have stored data since the last one. Promhive cannot take over a head that is older
- * than its own samples, so both are merged as on the way back.
+ * Runs before a new copy if both Promhive and the old services may have stored data since the last copy. Promhive
+ * cannot import a head that is older than its own samples. So its data is first added to the old directories, as
+ * `--back` would do, and then everything is copied again.
  */
 export function mergeStep(context: Context, migration: Migration): Step {
   const { disk } = context
@@ -100,7 +101,7 @@ export function mergeStep(context: Context, migration: Migration): Step {
       const ownBlocks = blockNames(disk, plan.dataDirectory).filter(
         (ulid) => !disk.exists(`${plan.prometheus.dataDirectory}/${ulid}`),
       )
-      // Once `promhive` has moved, a repeated command takes the directory for a mere copy
+      // The folder `promhive` goes first. Without it, a repeated command treats the directory as a mere copy
       const names = ['promhive', ...ownBlocks].filter((name) => disk.exists(`${plan.dataDirectory}/${name}`))
       context.print(`The storage of the interrupted attempt is in ${setAside(context, plan, names)}.`)
     },

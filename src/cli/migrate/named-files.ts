@@ -1,5 +1,5 @@
-// The files that a configuration names. Secrets are read only when a notification is sent, so neither a start nor the
-// final comparison would notice that Promhive cannot read one.
+// Finds the files that a configuration names, and checks that Promhive will be able to read them. Secrets are read only
+// when a notification is sent, so neither a start nor the comparison after the move would notice an unreadable one.
 import { closeSync, constants, existsSync, openSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { ifUsable } from '../../core/base/file-errors.ts'

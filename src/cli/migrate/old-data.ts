@@ -1,5 +1,5 @@
-// Records which data of the old services Promhive has got. That record shows whether they have stored more since, and
-// what `promhive migrate --finish` may remove.
+// Takes fingerprints of the data that `promhive migrate` has copied from the old services (Prometheus and
+// Alertmanager). They show whether those services have stored more since, and what `--finish` may remove.
 import { hash } from 'node:crypto'
 import { writeMigrationSource } from '../../storage/data-directory/migration-source.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -46,7 +46,7 @@ export async function isCopyCurrent(host: Host, { phase, plan, copied }: Migrati
   return listOldData(host.disk, plan).every((entry) => isAmong(copied, entry))
 }
 
-/** Marks `directory` as the one that has got the old data. The server then reminds of `--finish`. */
+/** Marks `directory` as the copy of the old data. The server then reminds the operator to run `--finish`. */
 export async function markAsCopy(host: Host, { prometheus, account }: Plan, directory: string): Promise<void> {
   const sharesDisk = await shareMount(host, prometheus.dataDirectory, directory)
   host.asUser(account, () =>

@@ -1,4 +1,5 @@
-// Release 0.7 did not record what a migration had copied. This finds the part for which there is other evidence.
+// Release 0.7 did not record which of Prometheus' folders a migration had copied. This infers the list from other
+// evidence, and leaves out any folder for which there is none.
 import { statSync } from 'node:fs'
 import { hasTakenOver } from '../../storage/data-directory/takeover.ts'
 import type { Host } from '../../core/ports/host.ts'

@@ -53,9 +53,9 @@ const planShape = object({
   alertmanager: withDefault<OldService | undefined>(serviceShape, undefined),
   /** Promhive runs as Prometheus' user, so that it can read the same secrets and share the blocks. */
   account: accountShape,
-  /** Promhive's. Release 0.7 always used the default. */
+  /** Promhive's data directory. Records of release 0.7 lack it, and always used the default. */
   dataDirectory: withDefault(text, dataDirectory),
-  /** The Alertmanager's files that are opened to its group, as they were before (private-files.ts). */
+  /** The Alertmanager's files that its group is allowed to read, with their original access (private-files.ts). */
   privateFiles: withDefault(list(object({ path: text, gid: count, mode: count })), []),
   /** The files to write for Promhive's service. */
   files: list(object({ path: text, text, mode: count })),
@@ -93,7 +93,7 @@ const format = {
     phase: textOf((value) => phases.includes(value as Phase), 'a phase') as Shape<Phase>,
     plan: planShape,
     before: observationShape,
-    /** The old data that Promhive has got. Empty after `--finish`, and missing in records of release 0.7. */
+    /** The old data that was copied to Promhive. Empty after `--finish`, and missing in records of release 0.7. */
     copied: withDefault<DataEntry[] | undefined>(list(entryShape), undefined),
   }),
 }
@@ -101,7 +101,7 @@ export type Migration = ReturnType<typeof format.shape>
 
 export const refusal = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot migrate: ${why}`)
 
-/** In the order of stopping: Prometheus still sends its last alerts. */
+/** In the order in which they are stopped. Prometheus comes first, so that it can still send its last alerts. */
 export const oldServices = ({ prometheus, alertmanager }: Plan): OldService[] =>
   alertmanager ? [prometheus, alertmanager] : [prometheus]
 

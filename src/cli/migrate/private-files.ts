@@ -7,7 +7,7 @@ import type { Account } from '../../core/ports/systemd.ts'
 import type { Context } from './context.ts'
 import type { Plan } from './plan.ts'
 
-/** `users` and `nogroup`, whose many members must not get the receivers' secrets. */
+/** The ids of the groups `users` and `nogroup`, whose many members must not get the receivers' secrets. */
 const commonGroups = [100, 65_534]
 
 /** The file and its directory, if they are private to `owner`. */

@@ -1,4 +1,5 @@
-// Adds what a completed migration lacks if release 0.7 has made it, or if the package was removed and installed again.
+// The steps that add two safeguards to a completed migration: blocking the old units, and the reminder to run
+// `--finish`. They can be missing if release 0.7 made the migration, or if the package was removed and reinstalled.
 import type { Host } from '../../core/ports/host.ts'
 import { areOldUnitsBlocked } from './blocked-units.ts'
 import { ownDirectories } from './directories.ts'

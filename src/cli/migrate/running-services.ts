@@ -10,7 +10,7 @@ export type RunningService = MainProcess &
   Readonly<{
     properties: Readonly<Record<string, string>>
     directives: Directives
-    /** The output of --help, which shows the default paths. Debian has changed these. */
+    /** The output of --help, which shows the default paths. Debian's builds have other defaults than upstream's. */
     help: string
   }>
 

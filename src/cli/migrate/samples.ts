@@ -5,12 +5,12 @@ import type { Disk } from '../../core/ports/disk.ts'
 import { blockNames, deleteBlock } from '../../storage/tsdb/block/directory.ts'
 import { copyBlock, copyTree } from '../tool/tsdb/copy.ts'
 
-/** In an order in which they can be removed: the others are of no use without `wal`. */
+/** The folders of Prometheus' head, in the order for removal. `wal` comes last, since the others need it. */
 export const headFolders = ['chunks_head', 'wbl', 'wal']
 
 /** The first pass, while Prometheus still runs and may change or remove blocks. `copyRest` corrects the result. */
 export function copyBlocks(disk: Disk, from: string, to: string): void {
-  // Prometheus may write to the same disk
+  // Prometheus may still write to the same disk, so the copy must leave a reserve free (`addition`)
   const room = new Room(disk, to, 'addition')
   for (const ulid of blockNames(disk, from))
     if (!disk.exists(`${to}/${ulid}`)) unlessAbsent(() => copyBlock(ulid, from, to, { room }))
@@ -30,7 +30,7 @@ export function copyRest(disk: Disk, from: string, to: string): void {
     if (!disk.exists(`${from}/${ulid}`) || !isCurrent(ulid)) deleteBlock(disk, to, ulid)
   for (const name of headFolders) disk.remove(`${to}/${name}`)
 
-  // Nothing monitors until this is done
+  // Monitoring is down until this copy is done, so it may use more of the disk (`order`)
   const room = new Room(disk, to, 'order')
   for (const ulid of blockNames(disk, from)) if (!disk.exists(`${to}/${ulid}`)) copyBlock(ulid, from, to, { room })
   for (const name of headFolders)

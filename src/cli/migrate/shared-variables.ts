@@ -1,6 +1,6 @@
-// One process has one environment, so after the move each service also has the other's variables. This refuses those
-// that would change how the other one logs in or connects: the comparison after the move sends no notification, and
-// would not notice.
+// After `promhive migrate`, one process does the work of both Prometheus and Alertmanager, so each gets the other's
+// environment variables. This refuses the move if a variable of one would change how the other logs in or connects. The
+// comparison after the move would not notice that, because it sends no notification.
 import { refusal } from './plan.ts'
 
 /** `configuration` is the text of its files, without comments. */
@@ -19,7 +19,7 @@ const readers: readonly Readonly<{ variable: RegExp; key: RegExp }>[] = [
     variable: /^(https?|no)_proxy$/i,
     key: /\b(azuread|google_iam|kubeconfig_file|remote_write(?=[^]*\bsigv4)|(azure|gce|ovhcloud)_sd_configs)\b/,
   },
-  // Jobs, hosts and namespaces often have this name too
+  // `tracing` counts only as a key, because jobs, hosts and namespaces often have this name too
   { variable: /^(https?|no)_proxy$/i, key: /(?<![\w./-])(tracing)["']? *:[\s{]/ },
 ]
 
@@ -44,14 +44,17 @@ export function checkSharedVariables(services: readonly Service[]): string[] {
   return lines
 }
 
-/** The part of the service that the variable changes; null if none. @param newNames all that the service would gain. */
+/**
+ * The part of a service that the variable `name` would affect; null if none.
+ * @param newNames all variables that the service would gain.
+ */
 function affectedBy(name: string, newNames: readonly string[], { variables, configuration }: Service): string | null {
-  // One of the two variables adds to the system's authorities, and both together replace them
+  // SSL_CERT_FILE or SSL_CERT_DIR alone adds to the system's trusted certificates. Both together replace them
   const names = [...newNames, ...Object.keys(variables)]
   if (name.startsWith('SSL_CERT_') && names.includes('SSL_CERT_FILE') && names.includes('SSL_CERT_DIR'))
     return 'the TLS connections'
 
-  // With this variable, SNS uses AWS' own client, and so the proxy
+  // With AWS_CA_BUNDLE, SNS uses AWS' own client, which follows the proxy variables
   if (/_proxy$/i.test(name) && 'AWS_CA_BUNDLE' in variables && configuration.includes('sns_configs'))
     return 'sns_configs'
 

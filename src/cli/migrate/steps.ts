@@ -15,7 +15,7 @@ export async function confirm(
   if (dryRun) print('This was a dry run: nothing was changed.')
   if (dryRun || yes) return !dryRun
 
-  // Only --finish cannot be undone
+  // The default answer is no only for --finish, which cannot be undone
   const answer = await ask('Go ahead?', finish ? 'no' : 'yes')
   if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
   return true
