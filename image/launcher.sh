@@ -1,9 +1,11 @@
 #!/bin/sh
-# Every command of the images is a link to this script, which acts on the name of the link. For a server, it adds the flags for the
-# configuration and the data directory if they are missing: a container's arguments replace those of its image as a whole.
+# The entry point of the container images. Every command in them is a link to this script, and the link's name selects
+# what it runs. For a server, the script adds the flags for the configuration and the data directory if they are
+# missing. An image cannot supply them as default arguments, because a container's arguments replace all of those.
+# "Upstream" means the images prom/prometheus and prom/alertmanager, whose paths keep working.
 set -eu
 home=/promhive
-# Until `run` replaces these handlers
+# Exit on these signals, until `run` replaces the handlers
 trap 'exit 143' TERM
 trap 'exit 130' INT
 
@@ -24,7 +26,7 @@ is_agent() {
   return 1
 }
 
-# has_data DIRECTORY: of Promhive, Prometheus or Alertmanager
+# has_data DIRECTORY: whether it has data of Promhive, Prometheus or Alertmanager
 has_data() {
   for path in "$1"/promhive "$1"/wal "$1"/*/meta.json "$1"/nflog* "$1"/silences*; do
     if [ -e "$path" ]; then return 0; fi
@@ -42,26 +44,28 @@ volume_for() {
 }
 
 # data_directory VOLUME NUMBER_OF_FLAGS
-# Prometheus' images use the volume itself without flags, and data/ in it with flags. If only one of these has data, it stays in use.
+# Prints the directory for the data. Prometheus' images use the volume itself if they are started without flags, and its
+# subdirectory data/ otherwise. If only one of the two has data, that one stays in use.
 data_directory() {
   if [ "$1" = /data ]; then usual=/data other=/data; elif [ "$2" = 0 ]; then usual=$1 other=$1/data; else usual=$1/data other=$1; fi
   if has_data "$other" && ! has_data "$usual"; then echo "$other"; else echo "$usual"; fi
 }
 
-# run ARGUMENT…: of Node
-# The kernel discards a signal for process 1 unless it has a handler, and Node needs some time before it can install one. So this
-# script remains process 1 and passes signals on. It also remains as `prometheus`, because prometheus-operator's reloader sends its
-# signal to the process with that name, in a pod whose containers share their processes.
+# run ARGUMENT…: runs Node with these arguments
+# The kernel discards a signal for process 1 unless it has a handler, and Node needs some time before it can install
+# one. So if this script is process 1, it keeps running and passes signals on. It does the same if it was called as
+# `prometheus`: in a pod whose containers share their processes, prometheus-operator's reloader sends its signal to the
+# process with that name.
 run() {
   if [ $$ != 1 ] && [ "${0##*/}" != prometheus ]; then exec node "$@"; fi
-  # A background command would read from /dev/null
+  # Pass stdin on through descriptor 3, because a background command would otherwise read from /dev/null
   { node "$@" <&3 3<&- & } 3<&0
   child=$!
   for signal in TERM INT HUP QUIT; do trap "kill -$signal $child 2>/dev/null || true" "$signal"; done
-  # As in src/cli/promhive.js
+  # Ignore these signals, as src/cli/promhive.js does
   trap '' USR1 USR2 ALRM
   while :; do
-    # A signal ends `wait` too
+    # A signal also ends `wait`, so wait again while the child is alive
     wait "$child" && status=0 || status=$?
     kill -0 "$child" 2>/dev/null || exit "$status"
   done
@@ -78,7 +82,8 @@ run_server() {
       "from \`docker build --target $upstream\`, or run this image as user 65534" >&2
   fi
 
-  # The program's own defaults are data/ and data-agent/ in the working directory, where the user may have mounted something
+  # The program's own defaults are data/ and data-agent/ in the working directory. If they exist, the user may have
+  # mounted something there, so no flag is added
   if [ -z "$volume" ]; then
     :
   elif is_agent "$@"; then
@@ -94,7 +99,7 @@ run_server() {
   run "$home/src/cli/promhive.js" "$command" "$@"
 }
 
-# run_kill ARGUMENT…: the shell's `kill` knows HUP, but not SIGHUP as BusyBox does
+# run_kill ARGUMENT…: runs the shell's `kill`. Unlike BusyBox's, it knows HUP but not SIGHUP, so the prefix is removed
 run_kill() {
   for word; do
     shift

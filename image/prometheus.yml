@@ -1,4 +1,4 @@
-# /etc/prometheus/prometheus.yml until you mount your own: the server scrapes itself.
+# The default /etc/prometheus/prometheus.yml, used until you mount your own. The server scrapes itself.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,6 +1,6 @@
-// The `wget` of the images, whose base has none. Health checks and reload hooks that were written for Prometheus'
-// images call it. It makes one request, with those options of BusyBox's wget that such commands use, and refuses other
-// options. Exit code: 0 for a response with a status of 2xx, otherwise 1.
+// A replacement for `wget` in the container images, whose base image has none. Health checks and reload hooks that were
+// written for Prometheus' images call it. It makes one request, supports the options of BusyBox's wget that such
+// commands use, and refuses other options. Exit code: 0 for a response with a status of 2xx, otherwise 1.
 import { createWriteStream } from 'node:fs'
 import { posix } from 'node:path'
 import { finished, pipeline } from 'node:stream/promises'
@@ -17,11 +17,11 @@ const options = /** @type {const} */ ({
   'post-data': { type: 'string' },
   timeout: { type: 'string', short: 'T', default: '900' },
   'no-check-certificate': { type: 'boolean' },
-  // There is no progress to suppress. As in BusyBox, a failed request is not repeated
+  // The next three are ignored: no progress is printed, and as in BusyBox, a failed request is not repeated
   quiet: { type: 'boolean', short: 'q' },
   'no-verbose': { type: 'boolean' },
   tries: { type: 'string', short: 't' },
-  // Only `off`
+  // Only the value `off` is supported
   proxy: { type: 'string', short: 'Y', default: 'off' },
 })
 

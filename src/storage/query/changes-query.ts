@@ -1,6 +1,6 @@
-// The query for "what changed" (src/promql/changes/). It plans a range selector for each of its selectors, so
-// it reads what any query reads, within the same limits. But its leaves return profiles instead of samples, and the
-// coordinator ranks these instead of evaluating an expression.
+// The query behind "what changed" (src/promql/changes/). It plans a range selector for each of its selectors, so it
+// uses the same sources and limits as any other query. But its leaves return profiles (summaries of each series)
+// instead of samples, and the coordinator ranks the profiles instead of evaluating an expression.
 import type { Changes, SeriesChange } from '../../../protocols/http/changes.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
@@ -22,11 +22,14 @@ import type { RankingRequest, QueryRequest } from '../shards/shared/query-protoc
 
 const everySeries: readonly Matcher[] = [{ name: metricNameLabel, kind: '=~', value: '.+' }]
 const withoutAlerts: Matcher = { name: metricNameLabel, kind: '!~', value: 'ALERTS|ALERTS_FOR_STATE' }
-/** Keeps the last bucket of a histogram, which stands for a missing count. */
+/** Leaves out the buckets of classic histograms, except `+Inf`, which stands in for a missing `_count` series. */
 const withoutBuckets = matcherOfValues('le', ['', '+Inf'])
-/** For all leaves together, which must fit into one message between nodes. That is about 8,000 metrics. */
+/**
+ * The size limit of the metric types that all leaves carry together, because the leaves must fit into one message
+ * between nodes. That is enough for about 8,000 metrics.
+ */
 const typeCharactersMax = 400_000
-/** The memory of an entry of the response, as objects and as text: for each of its values, and for each label text. */
+/** The estimated memory of a response's entry, as objects and as text: per value, and per label name or value. */
 const bytesPerValue = 64
 const bytesPerLabelText = 128
 
@@ -34,7 +37,7 @@ type ChangesInput = Omit<RankingRequest, 'comparison' | 'profileOptions'> &
   Pick<Comparison, 'startMs' | 'endMs' | 'baselineMs'> &
   Readonly<{ declarations: readonly Declaration[]; comparesBuckets: boolean }>
 
-/** What makes an instant query one for changes. */
+/** Returns the fields that turn an instant query into a query for changes. */
 export function changesQuery(
   input: ChangesInput,
 ): Readonly<{ query: string; timeMs: number; ranking: RankingRequest }> {
@@ -118,7 +121,7 @@ function isOfTargets(targets: RankingRequest['lastTargets']): (change: Change) =
     byJob.get(labelValue(labels, 'job'))?.some(({ instance }) => instance === labelValue(labels, 'instance')) ?? false
 }
 
-/** Writes one entry at a time, because all of them may be too long for a string. */
+/** Writes the response as JSON, one entry at a time, because all entries together may be too long for a string. */
 export function* changesJsonSteps({ result, ...rest }: Changes, out: JsonBytes, budget: Budget): Steps<void> {
   out.ascii(`${JSON.stringify(rest).slice(0, -1)},"result":[`)
   for (const [i, entry] of result.entries()) {

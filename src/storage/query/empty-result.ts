@@ -1,5 +1,5 @@
-// Explains why an expression has no result, for panels, the query page and backtests. Queries find its innermost empty
-// part. If that is a selector, it gets the same diagnosis as in a rule.
+// Explains why an expression has no result, for panels, the query page and backtests. It queries the parts of the
+// expression to find the innermost empty one. If that part is a selector, it gets the same diagnosis as in a rule.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Binary, Expr, VectorSelector } from '../../promql/ast.ts'
@@ -13,11 +13,11 @@ import type { Selector, StoredSeries } from '../../alerting/rules/selectors/stor
 export type EmptyResultDependencies = Readonly<{
   timeMs: number
   /**
-   * The first value of an instant query at that time. Rejects if samples are missing, which would look like absent
-   * series.
+   * Runs an instant query at `timeMs`, and returns its first value. Rejects if some samples cannot be read, because
+   * their series would seem not to exist.
    */
   valueOf: (query: string) => Promise<number | undefined>
-  /** The series of the present. */
+  /** Reads the series as they are stored now, regardless of `timeMs`. */
   stored: StoredSeries
   /** Removes the matchers of labels that queries see, but that are not stored. */
   asStored: (selector: Selector) => Selector
@@ -40,13 +40,13 @@ const needTwoSamples = new Set([
 const isSeries = (expr: Expr): boolean => ['vector', 'matrix'].includes(valueType(expr))
 const filter = (message: string): QueryDiagnosis => ({ cause: 'filter', message })
 
-/** The range whose lack of samples explains why `expr` is empty although its inputs have series, if there is one. */
+/** If `expr` is empty although its inputs have series: the range that has too few samples, if that can be the cause. */
 function rangeNeedingSamples(expr: Expr, inputs: readonly Expr[]): Expr | undefined {
   if (valueType(expr) === 'matrix') return expr
   return expr.kind === 'call' && needTwoSamples.has(expr.func) ? inputs[0] : undefined
 }
 
-/** Serves one request. */
+/** Create an instance for each request, because it limits the total number of its queries. */
 export class EmptyResult {
   readonly #deps: EmptyResultDependencies
   #queries = 0

@@ -44,7 +44,7 @@ export class Explanation {
     this.#totals.workers = Math.max(this.#totals.workers, workers)
   }
 
-  /** Counts one run of a leaf. @param results those of the workers, and of the bucket. */
+  /** Counts one run of a leaf. @param results the results from the workers and from the bucket. */
   noteRun({ task: { index, chain }, leaf }: StagedLeaf, workers: number, results: readonly PackedLeafResult[]): void {
     const received = { series: 0, bytes: 0 }
     for (const packed of results) {
@@ -146,7 +146,7 @@ function isCheck(node: Node): boolean {
   return node.kind === 'call' && checkFunctions.has(node.func)
 }
 
-/** Numbers are shown as a part of the operator. */
+/** The node's inputs in the tree. Number operands are left out, because they are shown as part of the operator. */
 function inputsOf(node: Node): readonly Node[] {
   return node.kind === 'binary' ? childrenOf(node).filter(({ kind }) => kind !== 'number') : childrenOf(node)
 }

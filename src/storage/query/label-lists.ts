@@ -21,8 +21,8 @@ export class LabelLists {
   }
 
   /**
-   * Null if there are several workers by now. The caller has to call `releasePages` with the data when the response has
-   * been sent.
+   * Returns the list, or null if the node has several workers by now. The caller must call `releasePages` with the data
+   * once the response has been sent.
    */
   async request(request: ListRequest, signal: Cancellation): Promise<ListResponse | null> {
     if (request.matchers.length > 0 || request.kind === 'series')

@@ -60,7 +60,7 @@ export class QueryLog {
     return path === '' ? null : this.#deps.open(path, (lines, why) => this.#lost(lines, why))
   }
 
-  /** Uses this file from now on; null: none. The previous file is closed when its lines have been written. */
+  /** Switches to this file; null turns the log off. The previous file is closed once its lines have been written. */
   async use(file: LineFile | null): Promise<void> {
     const before = this.#file
     this.#file = file

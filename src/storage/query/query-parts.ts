@@ -41,7 +41,7 @@ function partOf(expr: Expr, counted: (text: string) => string): QueryPart {
   }
 }
 
-/** A number alone means little, so it is shown together with the expression that uses it. */
+/** Appends an operand to the name if it is a number or a string. Such constants are not shown as parts of their own. */
 const withConstants = (name: string, beside: Expr | null): string =>
   beside?.kind === 'number' || beside?.kind === 'string' ? `${name} ${printExpr(beside)}` : name
 

@@ -4,8 +4,8 @@ import type { Span } from '../../core/base/span.ts'
 import type { LoggedQuery } from './query-log.ts'
 
 /**
- * Records one part of a query's duration in the two metrics that show it. The series of the histogram appears with the
- * first query.
+ * Records the duration of one phase of queries, in both a summary and a histogram. The histogram's series only appears
+ * with the first query.
  */
 export class PhaseMetrics {
   readonly #duration: ReturnType<SummaryMetric['labels']>

@@ -16,7 +16,7 @@ const trees = new Map<string, Expr>()
 const rulePlans = new Map<string, Readonly<{ options: string; plan: Plan }>>()
 const bytesPerCharacter = { tree: 30, plan: 40 }
 
-/** @param poll throws to end the planning. @param slices see `PlanOptions`. */
+/** @param poll is called regularly, and throws to abort the planning. @param slices see `PlanOptions`. */
 export function planOf(request: QueryRequest, poll: () => void, slices = 1): Plan {
   const { ranking, ...plain } = request
   if (ranking !== undefined) return changesPlan(ranking, (query) => planOf({ ...plain, query }, poll))

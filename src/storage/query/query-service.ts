@@ -68,7 +68,7 @@ export type QueryServiceOptions = Readonly<{
   logger: Logger
   metrics: MetricsRegistry
   log: QueryLog
-  /** Records running queries. Each needs one of its slots, which limits the concurrency. */
+  /** Records running queries in a file. Each query needs one of the file's slots, which limits the concurrency. */
   active: ActiveQueries
   promql: PromqlFeatures
   timeoutMs: number

@@ -1,5 +1,5 @@
-// Limits how many queries run at a time (--query.max-concurrency). Rules wait ahead of clients. They also have a few
-// slots of their own, because queries of clients can keep all others for minutes.
+// Limits how many queries run at a time (--query.max-concurrency). In the queue, rules come before clients. Rules also
+// have a few slots of their own, because queries of clients can occupy all other slots for minutes.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { priorities, type Priority } from '../../core/base/query-memory/pool.ts'
@@ -35,7 +35,7 @@ export class QuerySlots {
     }
   }
 
-  /** Like `tryEnter`, after that has found no slot. */
+  /** Waits for a slot after `tryEnter` has found none. Resolves with the function that frees the slot. */
   wait(query: string, priority: Priority, timeoutMs: number, signal: Cancellation): Promise<() => void> {
     return new Promise((resolve, reject) => {
       const done = (): void => {

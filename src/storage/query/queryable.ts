@@ -87,8 +87,8 @@ export interface Queryable
     read: Read,
   ): Promise<HeadCardinality[]>
   /**
-   * The time of the shards' oldest sample, and the totals of their heads. These are null if only some series may be
-   * read.
+   * The time of the shards' oldest sample, and the totals of their heads. `totals` is null if the caller may read only
+   * some series.
    */
   statistics(): Promise<Readonly<{ oldestMs: number; totals: HeadTotals | null }>>
 }
@@ -97,9 +97,9 @@ export interface Queryable
 export class Read {
   readonly signal: Cancellation
   readonly span: Span | null
-  /** In a hive: what replicas must have before they serve this request. */
+  /** In a hive: the acknowledged writes that a replica must have applied before it serves this request. */
   acknowledged: AcknowledgedWrites = {}
-  /** Whether a rule group reads. This affects which missing samples are reported (see GapsOptions). */
+  /** Whether the read is for a rule group. This affects which missing samples are reported (see GapsOptions). */
   isOfRule = false
   readonly #lacks = new Set<string>()
   readonly #warnings = new Set<string>()

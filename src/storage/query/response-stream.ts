@@ -61,8 +61,8 @@ export function responseStream(
 }
 
 /**
- * While all of its shared pages are in use, a worker writes to ordinary ones, which would wait for the garbage
- * collector.
+ * Releases a piece's shared pages, and frees its ordinary buffers, which would otherwise wait for the garbage
+ * collector. A worker writes to ordinary buffers while all of its shared pages are in use.
  */
 function releasePiece(data: readonly Uint8Array[]): void {
   releasePages(data)

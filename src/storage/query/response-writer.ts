@@ -11,7 +11,7 @@ import type { ResponsePiece } from '../shards/shared/query-protocol.ts'
 
 /** A piece ends after the series that fills this many pages (1.5 MiB). */
 const piecePages = 6
-/** One piece is being written, one is being sent, and one waits to leave the socket's buffer. */
+/** The pages of three pieces: one is being written, one is being sent, and one waits to leave the socket's buffer. */
 const streamPages = 3 * (piecePages + 1)
 
 export class ResponseWriter {
@@ -36,8 +36,8 @@ export class ResponseWriter {
     this.#memory = memory
     this.#isStreamed = isStreamed
     this.#written = new WrittenResponse(pages, () => {
-      // Once the client has a part of the response, it is too late to wait for memory. The first page is the worker's
-      // own
+      // Only the first piece reserves memory: once the client has a part of the response, it is too late to wait for
+      // memory. The first page needs no reservation, because it is the worker's own
       if (this.#pieces === 0 && this.#pages > 0) memory.reserve(sharedPageBytes)
       if (++this.#pages > piecePages && isStreamed) budget.pauseSoon()
     })

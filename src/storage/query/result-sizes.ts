@@ -5,7 +5,7 @@ import type { QueryResult, QueryValue } from '../../promql/engine.ts'
 import type { QueryRequest, SampleCounts } from '../shards/shared/query-protocol.ts'
 
 /**
- * About how long the labels of a result are as text. Only they can make a response larger than --query.max-samples
+ * Estimates the length of a result's labels as text. Only labels can make a response larger than --query.max-samples
  * allows.
  */
 export function labelTextBytes(value: QueryValue): number {

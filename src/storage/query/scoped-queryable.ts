@@ -23,7 +23,7 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
       const direct = inner.direct()
       return (
         direct && {
-          // The worker makes the leaves, so it has to add the scope
+          // On this path the worker plans the query and creates its leaves, so the worker has to add the scope
           query: (query, read) => direct.query({ ...query, scope }, read),
           list: (request, read) => direct.list(scopeSelectors(request), read),
         }

@@ -38,7 +38,7 @@ export function shardsQueryable({
     chunks: (request, read) => readRange(operations.chunks, request, read),
     exemplars: (request, read) => readRange(operations.exemplars, request, read),
     direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
-    // A pushdown needs the operations that plain leaves lack
+    // A pushdown needs the operations of leaves, which are not available with `plainLeaves`
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
       return {
@@ -63,7 +63,7 @@ export function shardsQueryable({
       return (await responses).flat()
     },
     cardinality({ scope, ...request }, { signal }) {
-      // Nodes of older versions would ignore a scope, so a request with one has an operation that they refuse
+      // Nodes of older versions would ignore a scope. So a scoped request uses a separate operation, which they refuse
       return scope.matchers.length === 0 && scope.focusLabel === '' && scope.createdFromMs === undefined
         ? holders.requestAll(operations.cardinality, request, signal)
         : holders.requestAll(operations.scopedCardinality, { ...request, scope }, signal)

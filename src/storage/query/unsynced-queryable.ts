@@ -1,4 +1,4 @@
-// Adds results of rules that still wait for a slow disk to the queries of their group
+// Lets the queries of a rule group see the group's earlier results that still wait to be written to a slow disk
 // (src/alerting/rules/group-writes.ts).
 import { Scope } from '../../core/model/scope.ts'
 import { nativeMatchers } from '../../promql/native-as-classic.ts'
@@ -8,7 +8,7 @@ import type { Queryable } from './queryable.ts'
 
 export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]): Queryable {
   if (unsynced.length === 0) return inner
-  // Of two samples with the same time, the storage keeps the first, and a merge keeps the last
+  // If two samples have the same time, the storage keeps the first, but a merge keeps the last. So reverse the order
   const reversed = unsynced.toReversed()
   return {
     ...inner,

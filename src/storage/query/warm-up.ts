@@ -19,11 +19,11 @@ import type { WorkerState } from '../shards/worker/state.ts'
 import type { Head } from '../tsdb/head/head.ts'
 import { selectSeries } from '../tsdb/head/select.ts'
 
-/** A node with fewer series is small. */
+/** A node with fewer series skips the warm-up. */
 export const warmUpSeriesMin = 50_000
 /** The memory that must be spare, for compiled code, tables and the queries. */
 const spareBytesMin = 64 << 20
-/** Work goes on only when no query has arrived for this long. */
+/** The warm-up continues only when no query has arrived for this long. */
 export const quietMs = 500
 
 const minuteMs = 60_000
@@ -35,7 +35,7 @@ const rangeMs = 5 * 60 * minuteMs
 /** The number of metrics that are queried, and the most series of each in the head. */
 const metrics = 4
 const selectedMax = 200
-/** Blocks may have many more series than the head. A query that finds so many fails. */
+/** The limits of a warm-up query. Blocks may have many more series than the head, and the query then fails. */
 const limits = { seriesMax: 20 * selectedMax, samplesMax: 1_000_000 }
 
 /** The scope of a query narrows this selector to the chosen series. */
@@ -48,7 +48,7 @@ const queries = [
 
 export class WarmUp {
   readonly #state: WorkerState
-  /** Apart from the worker's other jobs, which must not wait for a quiet moment. */
+  /** A queue separate from the worker's other jobs, which must not wait for a time without queries. */
   readonly #jobs: WorkerJobs
   #hasStarted = false
   #lastQueryMs = -Infinity
@@ -64,7 +64,7 @@ export class WarmUp {
     this.#hasStarted = true
     const { head, setup } = this.#state
     if (setup.forgetsChunks === true || head.live * (setup.workers ?? 1) < warmUpSeriesMin) return
-    // The first wait leaves the cores to the rest of the start
+    // Delays the first step by `quietMs`, which leaves the CPU cores to the rest of the start-up
     this.noteQuery()
     this.#jobs.start('warm-up', this.#steps(), { urgent: false })
   }
@@ -111,7 +111,7 @@ export class WarmUp {
 
 /**
  * Matchers for a few series: those that share the metric name and further labels with one series of the head.
- * @param position of that series among all, from 0 to 1.
+ * @param position the position of that series among all series of the head, from 0 to 1.
  */
 function someSeries(head: Head, position: number): Matcher[] {
   const all = selectSeries(head, [], null)
@@ -119,7 +119,7 @@ function someSeries(head: Head, position: number): Matcher[] {
   const pairs = Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[2 * i]!, labels[2 * i + 1]!))
   const ofMetric = pairs.filter(({ name }) => name === metricNameLabel)
 
-  // The largest selection by one further label that is small enough; otherwise only the series itself
+  // Find the label that, with the name, selects the most series up to `selectedMax`. The fallback is the series itself
   let best = { matchers: pairs, series: 1 }
   for (const pair of pairs) {
     const matchers = [...ofMetric, pair]

@@ -11,8 +11,8 @@
 // A leaf stops early if its series are sparse: most have samples at only a few steps. A survey then estimates the sizes
 // of all leaves, and the query starts again, divided into slices of time that need less memory.
 //
-// A range query that was asked before evaluates only its newest steps, and starts again if that proves to be too few
-// (reuse/query-reuse.ts).
+// A range query that was asked before evaluates only its newest steps, and reuses the others. It starts again with more
+// steps if older ones turn out to have changed (reuse/query-reuse.ts).
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../shards/worker/state.ts'
 import type { Changes } from '../../../protocols/http/changes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -84,7 +84,7 @@ import type { StepCache } from './reuse/step-cache.ts'
 import { labelTextBytes, limited, sampleCounts } from './result-sizes.ts'
 import { costOf } from './rule-vectors.ts'
 
-/** Limit of warnings, and of infos, in a response. */
+/** A response shows at most this many warnings and this many infos. A further entry says how many are omitted. */
 const annotationsMax = 10
 /** Larger results of leaves are not encoded, because their columns are cheaper to transfer than to copy. */
 const encodedBytesMax = 4 << 20
@@ -123,11 +123,11 @@ type QueryState = {
   continues: boolean
   /** The number of its leaves in the current stage. */
   staged: number
-  /** What a leaf has measured when it stopped at sparse series. Null unless the query waits for the survey. */
+  /** The sparsity that a leaf measured when it stopped early. Null unless the query waits for the survey. */
   stoppedSparsity: number | null
   /** Null unless the request may reuse steps. */
   reuse: QueryReuse | null
-  /** In a batch: its result, which waits for those of the others. */
+  /** In a batch: this query's result, which is kept until the other queries have finished. */
   vector?: VectorResponse
 }
 
@@ -157,7 +157,7 @@ function* stageSteps(
     for (const [i, leaf] of leaves.entries()) {
       // `starts` has the first leaf of each query in a batch, and each query has its own limits
       if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
-      // Record which metrics are in use. A search for changes reads them whether they are of use or not
+      // Record which metrics are in use. A search for changes does not count: it also reads metrics that nobody needs
       if (leaf.comparison === undefined) queried.queried(leaf.matchers)
       // Series of other servers come with the request: as chunks in `flat`, or as samples in `remote`
       const elsewhere = flat?.[i]?.map((series) => flatPart(series, total, isMeant)) ?? []
@@ -174,8 +174,8 @@ function* stageSteps(
       if (budget.takePause()) yield
     }
 
-    // Small results travel as one buffer, which only the coordinator decodes. So this excludes results with `coverage`,
-    // which is read on the way
+    // Small results are encoded as one buffer, which only the coordinator decodes. Results with `coverage` are not,
+    // because they are read on their way to the coordinator
     const messages: ReportedLeafResult[] = packed.map(({ message }) => message)
     if (endRead !== undefined)
       messages[0] = { ...messages[0]!, report: { ...seriesCount(changes!, local, budget), ...endRead() } }
@@ -339,7 +339,7 @@ export function queryRequests(state: WorkerState, keptSteps: StepCache): Handler
     let result: QueryResult | Changes | null = null
     while (result === null) {
       throwIfSamplesLost()
-      // Null unless a leaf has stopped at sparse series
+      // `slices` is null unless a leaf has stopped at sparse series
       const slices = yield* leavesSteps(query.planned, query.evaluation, source, budget, query.narrowing)
       if (slices !== null) {
         restartInSlices(query, slices)
@@ -578,7 +578,7 @@ function costResponse(
   }
 }
 
-/** The time of planning counts towards the timeout. */
+/** Subtracts the time of planning from the request's timeout. */
 function afterPlanning(request: QueryRequest, { startedMs, preparedMs }: Timing): QueryRequest {
   return { ...request, timeoutMs: request.timeoutMs - (preparedMs - startedMs) }
 }
@@ -612,7 +612,7 @@ function* responseSteps(query: QueryState, whole: QueryResult | Changes): Steps<
   const { value, truncated } = limited(result.value, request.limit)
   const samples = sampleCounts(request, result)
   const isStreamed = request.isStreamed === true
-  // A stream lasts as long as its client needs, and cannot be refused halfway
+  // A stream lasts as long as its client needs, and cannot be refused halfway. So it gets a budget without limits
   const unlimited = { ...request, samplesMax: Infinity, timeoutMs: Infinity }
   const budget = isStreamed ? budgetOf(unlimited, memory, null, context, () => query.context) : query.budget
   const sortMs = (): number => context.monotonicMs() - timing.evaluatedMs

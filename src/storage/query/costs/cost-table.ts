@@ -1,15 +1,20 @@
-// Totals by key in bounded memory, in which the most expensive keys stay right.
+// Totals by key in bounded memory. The totals of the most expensive keys stay accurate.
 //
-// This is the algorithm Space-Saving (Metwally, Agrawal and El Abbadi, 2005), but a full table drops its cheaper half at
-// once, so that it needs no heap. A new key may have been dropped before, so it competes with the most that a dropped
-// key can have cost. Otherwise a flood of unique keys would displace a client with many quick queries again and again.
+// This is the algorithm Space-Saving (Metwally, Agrawal and El Abbadi, 2005), but a full table drops its cheaper half
+// at once, so that it needs no heap. A new key may have been dropped before, so its ranking includes the highest cost
+// that a dropped key can have had (`missedMs`). Otherwise a flood of unique keys would displace a client with many
+// quick queries again and again.
 //
-// No entry lacks more than 2 / `entriesMax` of the time of all keys, and a key with more than that is always listed.
+// An entry's time is too low by at most 2 / `entriesMax` of the total time of all keys. A key with more time than that
+// is always listed.
 import { unlistedKey, type CostEntry } from '../../../../protocols/bus/query-costs.ts'
 
 type Entry = { -readonly [Field in keyof CostEntry]: CostEntry[Field] }
 
-/** Marks a table as approximate even if the dropped queries were too quick for the clock. */
+/**
+ * The lower bound of `#unlistedMs` after a drop. It marks the table as approximate even if the dropped queries were too
+ * quick to measure.
+ */
 const missedMsMin = 0.001
 
 export class CostTable {
@@ -22,7 +27,7 @@ export class CostTable {
     this.#entriesMax = entriesMax
   }
 
-  /** Counts one query. The last title that is not '' stays. */
+  /** Counts one query. The entry keeps its previous title if `title` is ''. */
   add(key: string, title: string, ms: number, samples: number): void {
     let entry = this.#entries.get(key)
     if (entry === undefined) {

@@ -19,7 +19,7 @@ export type FinishedQuery = Readonly<{
   samples: number
 }>
 
-/** Of each table in each period. */
+/** The most entries in each table of each period. */
 export const costEntriesMax = 500
 const queryCharsMax = 1_000
 const periodsPerRange = 6
@@ -83,7 +83,7 @@ export class QueryCosts {
 
 type Tables = Readonly<Record<CostTableName, CostTable>>
 
-/** The periods that cover the last `rangeMs`. All times are since the start of the server. */
+/** The periods that cover the last `rangeMs`. All times are measured from the start of the server. */
 class Periods {
   readonly #periodMs: number
   /** The oldest first. Periods without queries are missing. */

@@ -13,14 +13,14 @@ export type ReportRequest = Readonly<{
   isVisible?: (tenant: string) => boolean
 }>
 
-/** Of each dashboard. */
+/** The most panels that are listed for a dashboard. */
 const panelsMax = 10
 
 export async function costReport(
   { by, limit, isVisible = () => true }: ReportRequest,
   read: (table: CostTableName) => Promise<readonly CostEntry[]>,
 ): Promise<Omit<QueryCostsData, 'since'>> {
-  // Every query is in exactly one entry of the tenants, so they give the total
+  // The table of tenants gives the total, because every query counts in exactly one of its entries
   const lists = await Promise.all([read(by), read('tenant'), by === 'dashboard' ? read('panel') : []])
   const visible = (list: readonly CostEntry[]): CostEntry[] =>
     list

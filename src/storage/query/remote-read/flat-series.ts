@@ -16,8 +16,8 @@ import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
 import { hashOf } from './series-part.ts'
 
 /**
- * `isShared`: workers read the chunks without a copy. Shared memory is freed late, so it suits only series that are
- * kept.
+ * With `isShared`, the chunks are put into shared memory, so that workers read them without a copy. Shared memory is
+ * freed late, so it only suits series that are kept for long.
  */
 export type FlatOptions = Readonly<{ startMs: number; endMs: number; isShared?: boolean }>
 
@@ -85,7 +85,7 @@ export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (
   return {
     // A query's lower bound for local samples does not apply
     isElsewhere: true,
-    // `select` applies the range of the series
+    // `select` restricts the samples to the series' own time range
     minTime: -Infinity,
     maxTime: Infinity,
     select(matchers, wantedStartMs, wantedEndMs) {
@@ -97,8 +97,9 @@ export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (
         return false
       }
 
-      // The other server has applied the matchers. But to show native histograms as classic ones, a query selects both
-      // `x_bucket` and `x`, and each of the two selections also meets the series that were fetched for the other
+      // The other server has already applied the matchers, but those on the name are applied again. To show native
+      // histograms as classic ones, a query selects both `x_bucket` and `x`, and the series of both selections arrive
+      // together
       const ofName = matchers.filter(({ name }) => name === metricNameLabel)
       const found = [...hashes.keys()].filter(
         (i) =>

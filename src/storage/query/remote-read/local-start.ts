@@ -1,7 +1,11 @@
-// The start of the local blocks. As in Prometheus, servers without `read_recent` are asked only for earlier samples.
+// Finds the time from which the local blocks of all shards are complete. As in Prometheus, remote servers without
+// `read_recent` are asked only for earlier samples.
 import { largest, smallest } from '../../../core/base/extremes.ts'
 
-/** @param headsFromMs time of the oldest sample that is not in a block. */
+/**
+ * @param metas the meta.json of each block.
+ * @param headsFromMs the time of the oldest sample that is not in a block.
+ */
 export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[], headsFromMs: number): number {
   if (metas.length === 0) return headsFromMs
   const byShard = Map.groupBy(metas, (meta) =>
@@ -11,8 +15,9 @@ export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[],
     blocks.reduce((a, b) => (Number(a['minTime']) <= Number(b['minTime']) ? a : b)),
   )
   const oldest = smallest(firsts.map((meta) => Number(meta['minTime'])))
-  // A shard whose first series came later has lost nothing.
-  // Only blocks that overlap or directly follow the oldest ones show where retention has removed something
+  // Retention may have removed more from some shards than from others, so the latest start counts. But a shard may also
+  // start late because its first series came late. So only first blocks that overlap or directly follow the oldest ones
+  // are considered
   const oldestEnd = largest(
     firsts.filter((meta) => Number(meta['minTime']) === oldest).map((meta) => Number(meta['maxTime'])),
   )

@@ -9,7 +9,8 @@ import type { RemoteRead } from './reader.ts'
 
 /**
  * The selectors to request for a leaf: its own, and one for the native histograms that it shows as classic ones.
- * @param isPlain whether the query has plain leaves, whose native histograms some nodes would return unconverted.
+ * @param isPlain whether the query has `plainLeaves`, which means that some nodes run an older release. Native
+ * histograms are then not requested, because those nodes would return them unconverted.
  */
 export function selectorsOf(
   leaf: LeavesRequest['leaves'][number],

@@ -274,7 +274,7 @@ export function decodeRemoteChunk(
   endMs: number,
   into: SampleColumns,
 ): void {
-  // The protocol has no dense chunks, so their number would mean something else
+  // The encoding `dense` is Promhive's own. From another server, its number would mean something else
   if (!isChunkEncoding(encoding) || encoding === chunkEncoding.dense)
     throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)
   decodeChunk(encoding, bytes, startMs, endMs, into)

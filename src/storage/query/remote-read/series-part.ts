@@ -39,8 +39,8 @@ export function remotePart(
     minTime: smallest(own.map(({ times }) => times[0]!)),
     maxTime: largest(own.map(({ times }) => times.at(-1)!)),
     select(matchers) {
-      // The other server has applied the matchers. But a leaf may select classic series and native histograms, which
-      // differ in their names.
+      // The other server has already applied the matchers, but those on the name are applied again. A leaf may select
+      // both classic series and native histograms, which arrive together and differ in their names.
       const ofName = matchers.filter(({ name }) => name === metricNameLabel)
       const series = [...byLabels.values()].filter(([one]) =>
         ofName.every((matcher) => matcher.matches(labelValue(one!.labels, metricNameLabel))),
