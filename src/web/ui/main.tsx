@@ -62,7 +62,7 @@ function App() {
   }, [name])
 
   // The server's command-line flags. Null while they load, and on a standalone Alertmanager ('' requests nothing)
-  const loadedFlags = useApiState<Flags>(serves === 'prometheus' ? 'api/v1/status/flags' : '')
+  const loadedFlags = useApiState<Flags>('api/v1/status/flags', { isEnabled: serves === 'prometheus' })
   const flags = loadedFlags.answer?.data ?? null
   // `caller` is the signed-in user. Without one, the account menu is not loaded
   const account = useLoadState(caller && 'account', () => import('./shell/account.tsx'))

@@ -8,8 +8,14 @@ import { alertsOf, type SentAlert, type SentGroup } from './alerts-of-alertmanag
 /** @param useLoaded `useApiState` if the caller passes `sources` to a `LoadBoundary` itself. */
 export function useKnown(useLoaded = useApi, isWanted = true) {
   const isShown = showsAlertmanager(useFlags()) && isWanted
-  const groups = useLoaded<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
-  const silences = useLoaded<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000)
+  const groups = useLoaded<readonly SentGroup[]>('alertmanager/api/v2/alerts/groups', {
+    everyMs: 10_000,
+    isEnabled: isShown,
+  })
+  const silences = useLoaded<readonly NamedSilence[]>('alertmanager/api/v2/silences', {
+    everyMs: 30_000,
+    isEnabled: isShown,
+  })
   const known = useMemo(
     (): Known => ({ silences: silences.answer?.data ?? [], alerts: alertsOf(groups.answer?.data ?? []) }),
     [groups.answer, silences.answer],

@@ -32,7 +32,7 @@ export function ChangeList({ selector, range, aboutJob, shownMax, choose }: Prop
     group: 'true',
     limit: String(rowsMax),
   }
-  const loaded = useApi<Changes>(changesApi, parameters, 0, { end })
+  const loaded = useApi<Changes>(changesApi, { parameters, liveParameters: { end } })
   if (loaded.answer === null) return null
 
   const changes = loaded.answer.data

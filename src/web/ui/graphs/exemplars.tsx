@@ -11,9 +11,11 @@ import { columnFormat } from './values.ts'
 
 export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answered }) {
   const { answer } = useApi<ExemplarsData>('api/v1/query_exemplars', {
-    query: expr,
-    start: String(startMs / 1000),
-    end: String(endMs / 1000),
+    parameters: {
+      query: expr,
+      start: String(startMs / 1000),
+      end: String(endMs / 1000),
+    },
   })
   const isStorageOn = storesExemplars(useFlags())
   const rows = (answer?.data ?? [])

@@ -31,7 +31,7 @@ type Props = Readonly<{
 export function IncidentGraph({ expr, forMs, labels, selector, unit, range: wanted, zoom, now }: Props) {
   /** The index of the time under the pointer. */
   const [at, setAt] = useState<number | null>(null)
-  const parts = useApi<QueryParts>('api/promhive/query_parts', { query: expr }).answer?.data
+  const parts = useApi<QueryParts>('api/promhive/query_parts', { parameters: { query: expr } }).answer?.data
   const stepMs = Math.ceil((wanted.endMs - wanted.startMs) / steps / 1000) * 1000
   const startMs = Math.floor(wanted.startMs / stepMs) * stepMs
   const endMs = Math.floor(wanted.endMs / stepMs) * stepMs
@@ -41,14 +41,14 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
   const comparison = parts?.comparison ?? null
   const query = comparison?.text ?? expr
   const times = { ...range, step: String(stepMs / 1000) }
-  const lines = useApi<SeriesData>(
-    parts === undefined ? '' : 'api/v1/query_range',
-    { query, limit: '1000' },
-    0,
-    times,
-  ).answer
+  const lines = useApi<SeriesData>('api/v1/query_range', {
+    parameters: { query, limit: '1000' },
+    liveParameters: times,
+    isEnabled: parts !== undefined,
+  }).answer
   const filter = { 'match[]': selector, state: incidentStates, limit: '500' }
-  const incidents = useApi<IncidentList>(incidentsApi, filter, 0, range).answer?.data.incidents
+  const incidents = useApi<IncidentList>(incidentsApi, { parameters: filter, liveParameters: range }).answer?.data
+    .incidents
   const shown = useMemo(() => closestTo(labels, lines?.data.result ?? []), [lines, selector])
   const data = useMemo(
     () =>

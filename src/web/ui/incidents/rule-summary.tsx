@@ -37,7 +37,9 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
     () => summary.rules.toSorted((a, b) => b[by] - a[by]).slice(0, isLong ? manyRules : fewRules),
     [summary, by, isLong],
   )
-  const groups = useApi<RulesData>('api/v1/rules', { type: 'alert', exclude_alerts: 'true' }).answer?.data.groups ?? []
+  const groups =
+    useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert', exclude_alerts: 'true' } }).answer?.data.groups ??
+    []
   const count = summary.rules.length + summary.rulesLeftOut
   return (
     <div>

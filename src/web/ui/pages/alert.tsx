@@ -55,7 +55,10 @@ export default function AlertPage() {
   const atMs = /^\d+$/.test(at) ? Number(at) : Date.parse(at)
   const linksToIncident = !Number.isNaN(atMs)
   const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: atMs, endMs: atMs }) }
-  const linked = useApi<IncidentList>(linksToIncident && stored !== null ? incidentsApi : '', filter)
+  const linked = useApi<IncidentList>(incidentsApi, {
+    parameters: filter,
+    isEnabled: linksToIncident && stored !== null,
+  })
   // The selector also matches alerts with further labels, so the incident with the fewest labels is meant
   const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id
   useEffect(() => void (id !== undefined && goTo(incidentLink(id), { replace: true })), [id])
@@ -89,7 +92,10 @@ export default function AlertPage() {
  */
 function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }) {
   const name = labels['alertname']!
-  const rules = useApi<RulesData>('api/v1/rules', { type: 'alert', 'rule_name[]': name }, 10_000)
+  const rules = useApi<RulesData>('api/v1/rules', {
+    parameters: { type: 'alert', 'rule_name[]': name },
+    everyMs: 10_000,
+  })
   const alertingRules = (rules.answer?.data.groups ?? [])
     .flatMap((group) => group.rules)
     .filter((rule) => rule.type === 'alerting')
@@ -108,7 +114,12 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   // In seconds, rounded to the hour so that the request rarely changes
   const start = String(Math.floor(now / hourMs) * 3_600 - occurrenceDays * 86_400)
   const filter = { 'match[]': selectorOf(stored ?? {}), limit: '200' }
-  const list = useApiState<IncidentList>(stored === null ? '' : incidentsApi, filter, 10_000, { start })
+  const list = useApiState<IncidentList>(incidentsApi, {
+    parameters: filter,
+    liveParameters: { start },
+    everyMs: 10_000,
+    isEnabled: stored !== null,
+  })
   const incidents = list.answer?.data.incidents ?? []
   /** The open incident of the rule's alert. If no rule has the alert: an open incident, or else the newest. */
   const latest =

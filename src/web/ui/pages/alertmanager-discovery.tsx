@@ -21,10 +21,13 @@ type Alertmanagers = Readonly<
 export default function AlertmanagersPage() {
   const flags = useFlags()
   const isAgent = flags?.['agent'] === 'true'
-  const { answer } = useApi<Alertmanagers>(flags === null || isAgent ? '' : 'api/v1/alertmanagers', {}, 30_000)
-  const troubles = (useApi<readonly Trouble[]>('api/v1/targets/discovery', {}, 30_000).answer?.data ?? []).filter(
-    (one) => one.alertmanagers !== '',
-  )
+  const { answer } = useApi<Alertmanagers>('api/v1/alertmanagers', {
+    everyMs: 30_000,
+    isEnabled: flags !== null && !isAgent,
+  })
+  const troubles = (
+    useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 }).answer?.data ?? []
+  ).filter((one) => one.alertmanagers !== '')
   const link = useAddress().parameters.get('link') ?? ''
   const isHere = showsAlertmanager(flags)
   useEffect(() => {

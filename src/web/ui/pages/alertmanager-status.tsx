@@ -19,7 +19,7 @@ type Status = Readonly<{
 }>
 
 export default function AlertmanagerStatusPage() {
-  const { answer } = useApi<Status>('api/v2/status', {}, 10_000)
+  const { answer } = useApi<Status>('api/v2/status', { everyMs: 10_000 })
   if (answer === null) return <PageHeader title="Status" />
   const { cluster, config, timeZoneData, uptime, versionInfo } = answer.data
   const isStandalone = cluster.status === 'disabled'

@@ -28,15 +28,15 @@ const byName = 'alertname'
 const byReceiver = '→'
 
 export default function AlertsPage() {
-  const loaded = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
+  const loaded = useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert' }, everyMs: 10_000 })
   const { answer } = loaded
   const hasAlertmanager = showsAlertmanager(useFlags())
   const { known, isAcknowledged, reload } = useKnown()
-  const history = useApi<HistoryResponse>(
-    hasAlertmanager ? 'alertmanager/api/promhive/history' : '',
-    deliveries,
-    10_000,
-  ).answer
+  const history = useApi<HistoryResponse>('alertmanager/api/promhive/history', {
+    parameters: deliveries,
+    everyMs: 10_000,
+    isEnabled: hasAlertmanager,
+  }).answer
 
   const [chosenStates, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')

@@ -26,9 +26,10 @@ import { Moves, Nodes, Shards } from './cluster/hive-parts.tsx'
 
 export default function ClusterPage() {
   const flags = useFlags()
-  const { answer } = useApi<ClusterStatus>(isHive(flags) ? 'api/v1/cluster' : '', {}, 3_000)
+  const { answer } = useApi<ClusterStatus>('api/v1/cluster', { everyMs: 3_000, isEnabled: isHive(flags) })
   const replicas =
-    useApi<readonly ReplicaStatus[]>(isHive(flags) ? 'api/promhive/copies' : '', {}, 3_000).answer?.data ?? []
+    useApi<readonly ReplicaStatus[]>('api/promhive/copies', { everyMs: 3_000, isEnabled: isHive(flags) }).answer
+      ?.data ?? []
   if (answer === null) {
     return (
       <>

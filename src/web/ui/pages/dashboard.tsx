@@ -20,7 +20,11 @@ const pollEveryMs = 10_000
 export default function DashboardPage() {
   const { parameters } = useAddress()
   const uid = parameters.get('uid') ?? ''
-  const { answer, again } = useApi<DashboardData>(uid === '' ? '' : 'api/promhive/dashboard', { uid }, pollEveryMs)
+  const { answer, again } = useApi<DashboardData>('api/promhive/dashboard', {
+    parameters: { uid },
+    everyMs: pollEveryMs,
+    isEnabled: uid !== '',
+  })
   // An unchanged dashboard stays the same object, so that nothing is drawn again
   const content = useMemo(() => JSON.stringify(answer?.data), [answer])
   const dashboard = useMemo(() => answer?.data, [content])

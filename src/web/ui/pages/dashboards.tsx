@@ -33,11 +33,11 @@ type Health = Readonly<{ all: number; down: number }>
 
 /** The targets of each job, by the uid of its dashboard. */
 function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
-  const { answer } = useApi<Readonly<{ result: readonly WireSeries[] }>>(
-    isWanted ? 'api/v1/query' : '',
-    { query: healthQuery },
-    30_000,
-  )
+  const { answer } = useApi<Readonly<{ result: readonly WireSeries[] }>>('api/v1/query', {
+    parameters: { query: healthQuery },
+    everyMs: 30_000,
+    isEnabled: isWanted,
+  })
   const byUid = Map.groupBy(answer?.data.result ?? [], ({ metric }) => `job:${metric['job']}`)
   const valueOf = (some: readonly WireSeries[], name: string): number =>
     Number(some.find(({ metric }) => metric[expressionTag] === name)?.value?.[1] ?? 0)
@@ -60,7 +60,7 @@ function useStars(): [readonly string[], (uid: string) => void] {
 export default function DashboardsPage() {
   const [search, setSearch] = useParameter('search')
   const [tags, toggleTag] = useChoices('tag')
-  const { answer } = useApi<DashboardList>('api/promhive/dashboards', {}, 30_000)
+  const { answer } = useApi<DashboardList>('api/promhive/dashboards', { everyMs: 30_000 })
   const mayEdit = editsDashboards(useFlags())
   const all = answer?.data.dashboards ?? []
   const found = all.filter((one) => matches(search, `${one.title} ${one.folder} ${one.tags.join(' ')}`))

@@ -137,15 +137,21 @@ type DraftProps = Readonly<{
 
 function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, submit, zoom }: DraftProps) {
   const isEmpty = rule.expr.trim() === ''
-  const parts = useApiState<QueryParts>(isEmpty ? '' : 'api/promhive/query_parts', { query: rule.expr })
+  const parts = useApiState<QueryParts>('api/promhive/query_parts', {
+    parameters: { query: rule.expr },
+    isEnabled: !isEmpty,
+  })
   const isParsed = parts.state === 'current'
   const comparison = parts.answer?.data.comparison ?? null
   const isCondition = isParsed && (isSubmitted || comparison !== null)
   const times = { start: String(range.startMs / 1000), end: String(range.endMs / 1000) }
-  const backtest = useApiState<Backtest>(isCondition ? 'api/promhive/backtest' : '', {
-    rules: ruleFile(rule),
-    ...times,
-    ...restrictionTo(tenant),
+  const backtest = useApiState<Backtest>('api/promhive/backtest', {
+    parameters: {
+      rules: ruleFile(rule),
+      ...times,
+      ...restrictionTo(tenant),
+    },
+    isEnabled: isCondition,
   })
   const result = backtest.answer?.data
   const found = result?.rules[0]

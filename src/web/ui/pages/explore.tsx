@@ -42,8 +42,8 @@ export default function ExplorePage() {
   const label = parameters.get('label') ?? ''
   const value = parameters.get('value') ?? ''
   const filters = equalMatchers({ ...(job !== '' && { job }), ...(label !== '' && value !== '' && { [label]: value }) })
-  const names = useApi<readonly string[]>('api/v1/label/__name__/values', matching(filters))
-  const metadata = useApi<Metadata>('api/v1/metadata', { limit_per_metric: '1' })
+  const names = useApi<readonly string[]>('api/v1/label/__name__/values', { parameters: matching(filters) })
+  const metadata = useApi<Metadata>('api/v1/metadata', { parameters: { limit_per_metric: '1' } })
   // the display of a metric depends on its type
   const isKnown = names.answer !== null && metadata.state !== 'loading'
   const metrics = useMemo(
@@ -169,9 +169,10 @@ function LabelFilters() {
   const label = parameters.get('label') ?? ''
   const ofJob = { ...matching(job === '' ? [] : equalMatchers({ job })), limit: String(choicesMax) }
   const jobs = useApi<readonly string[]>('api/v1/label/job/values').answer?.data ?? []
-  const names = useApi<readonly string[]>('api/v1/labels', ofJob).answer?.data ?? []
+  const names = useApi<readonly string[]>('api/v1/labels', { parameters: ofJob }).answer?.data ?? []
   const values =
-    useApi<readonly string[]>(isOffered(label) ? `api/v1/label/${label}/values` : '', ofJob).answer?.data ?? []
+    useApi<readonly string[]>(`api/v1/label/${label}/values`, { parameters: ofJob, isEnabled: isOffered(label) }).answer
+      ?.data ?? []
   const chooseLabel = (next: string): void => {
     const kept = [...parameters].filter(([name]) => name !== 'label' && name !== 'value')
     go('explore', new URLSearchParams(next === '' ? kept : [...kept, ['label', next]]), { replace: true })

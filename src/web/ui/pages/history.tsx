@@ -22,7 +22,7 @@ const problemsMax = 100
 
 export default function HistoryPage() {
   const flags = useFlags()
-  const { answer } = useApi<HistoryOverview>(hasHistory(flags) ? 'api/promhive/history' : '', {}, 15_000)
+  const { answer } = useApi<HistoryOverview>('api/promhive/history', { everyMs: 15_000, isEnabled: hasHistory(flags) })
   if (answer === null)
     return (
       <>

@@ -38,11 +38,10 @@ const parent = { link: 'incidents', name: 'All incidents' }
 export default function IncidentPage() {
   const id = useAddress().parameters.get('id') ?? ''
   const [isSettled, setSettled] = useState(false)
-  const loaded = useApi<Incident>(
-    id === '' ? '' : `${incidentsApi}/${encodeURIComponent(id)}`,
-    {},
-    isSettled ? 0 : 5_000,
-  )
+  const loaded = useApi<Incident>(`${incidentsApi}/${encodeURIComponent(id)}`, {
+    everyMs: isSettled ? 0 : 5_000,
+    isEnabled: id !== '',
+  })
   const incident = loaded.answer?.data
   useEffect(() => setSettled(nowMs() > (incident?.endMs ?? Infinity) + settledAfterMs), [incident])
   if (incident !== undefined) return <Details key={incident.id} incident={incident} reload={loaded.again} />
@@ -127,7 +126,8 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
 /** An incident from samples has no rule of its own, so it gets the present one if only one has its name. */
 function useRule({ rule, source, labels }: Incident): Readonly<{ expr: string; forMs: number }> | null {
   const wanted = { type: 'alert', exclude_alerts: 'true', 'rule_name[]': labels['alertname'] ?? '' }
-  const groups = useApi<RulesData>(source === 'samples' ? 'api/v1/rules' : '', wanted).answer?.data.groups ?? []
+  const groups =
+    useApi<RulesData>('api/v1/rules', { parameters: wanted, isEnabled: source === 'samples' }).answer?.data.groups ?? []
   const [only, other] = groups.flatMap((group) => group.rules)
   return (
     rule ??

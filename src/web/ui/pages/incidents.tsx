@@ -160,16 +160,16 @@ function useIncidents<T>(
     ...more,
   }
   const times = { start: String(startMs / 1000), ...(endMs !== null && { end: String(endMs / 1000) }) }
-  // `times` replaces these parameters. They identify the range, so the response stays while the clock advances, but not
-  // for another range
+  // These parameters are never sent, because `times` overrides them. They only identify the range, so that the response
+  // stays while the clock advances, but is discarded for another range
   const identity = { start: range.from, ...(endMs !== null && { end: range.to }) }
   const followsClock = /^now[^/]*$/.test(range.from)
-  return useApiState<T>(
-    selectors === null ? '' : incidentsApi + path,
-    { ...filter, ...identity },
-    followsClock ? 0 : refreshMs,
-    times,
-  )
+  return useApiState<T>(incidentsApi + path, {
+    parameters: { ...filter, ...identity },
+    liveParameters: times,
+    everyMs: followsClock ? 0 : refreshMs,
+    isEnabled: selectors !== null,
+  })
 }
 
 const Totals = ({ incidents, paged, undelivered = 0, atNight, firingMs }: IncidentCounts) => (

@@ -42,12 +42,12 @@ const views = [
 
 export default function NotificationsPage() {
   const [view, setView] = useParameter('view', 'now')
-  const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), {}, 10_000)
+  const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), { everyMs: 10_000 })
   const silences = loaded.answer?.data ?? []
   // The groups contain the alerts too
   const alerts =
-    useApi<readonly SentAlert[]>(view === 'history' ? alertmanagerPath('api/v2/alerts') : '', {}, 10_000).answer
-      ?.data ?? []
+    useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { everyMs: 10_000, isEnabled: view === 'history' })
+      .answer?.data ?? []
   return (
     <>
       <PageHeader title="Notifications">
@@ -79,19 +79,22 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
   const matchers = /[=~]/.test(filter) ? readMatchers(filter) : null
   const flags = useFlags()
   const takes = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
-  const { answer, state, again } = useApi<readonly SentGroup[]>(
-    alertmanagerPath('api/v2/alerts/groups'),
-    { filter: (matchers ?? []).map(matcherText), ...(receiver !== '' && { receiver }) },
-    10_000,
-  )
-  const flushes = useApi<readonly NextFlush[]>(alertmanagerPath('api/promhive/groups'), {}, 10_000).answer?.data ?? []
+  const { answer, state, again } = useApi<readonly SentGroup[]>(alertmanagerPath('api/v2/alerts/groups'), {
+    parameters: { filter: (matchers ?? []).map(matcherText), ...(receiver !== '' && { receiver }) },
+    everyMs: 10_000,
+  })
+  const flushes =
+    useApi<readonly NextFlush[]>(alertmanagerPath('api/promhive/groups'), { everyMs: 10_000 }).answer?.data ?? []
   const flushesByKey = Map.groupBy(flushes, (flush) => keyOf(flush.receiver, flush.labels))
   // Tenants may give their receivers the same name.
   const flushOf = ({ receiver: { name }, labels, alerts: [first] }: (typeof groups)[number]): NextFlush | undefined =>
     flushesByKey
       .get(keyOf(name, labels))
       ?.findLast(({ owner = {} }) => Object.entries(owner).every(([label, value]) => first?.labels[label] === value))
-  const history = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), deliveries, 10_000).answer?.data
+  const history = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), {
+    parameters: deliveries,
+    everyMs: 10_000,
+  }).answer?.data
   const lost = useMemo(() => lostMessages(history), [history])
   // set only in links to Alertmanager's own pages
   const [by, setBy] = useParameter('customGrouping')

@@ -31,7 +31,10 @@ export default function OverviewPage() {
   const range = useSampledRange(chosen, choose, useNow(endMs - startMs > 6 * 3_600_000 ? 120_000 : 30_000))
 
   const alerts = useAlerts()
-  const targets = useApiState<TargetsOverview>('api/v1/targets/overview', { health: 'down' }, 10_000)
+  const targets = useApiState<TargetsOverview>('api/v1/targets/overview', {
+    parameters: { health: 'down' },
+    everyMs: 10_000,
+  })
   const blindSpots = useBlindSpots()
   const sites = useSites()
   const machines = useMachines(alerts.firing)

@@ -34,7 +34,7 @@ const loadOf = (group: Group): number => group.evaluationTime / group.interval
 
 export default function RulesPage() {
   const flags = useFlags()
-  const { answer, again } = useApi<RulesData>('api/v1/rules', {}, 15_000)
+  const { answer, again } = useApi<RulesData>('api/v1/rules', { everyMs: 15_000 })
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
 
@@ -167,7 +167,7 @@ function Figures({ groups, rules }: Readonly<{ groups: readonly Group[]; rules: 
 
 /** Saved groups that are not evaluated, or that have conflicting versions. */
 function SavedProblems({ flags }: { flags: Flags | null }) {
-  const groups = useApi<readonly SavedGroupData[]>('api/promhive/saved_rules', {}, 15_000).answer?.data ?? []
+  const groups = useApi<readonly SavedGroupData[]>('api/promhive/saved_rules', { everyMs: 15_000 }).answer?.data ?? []
   return groups
     .filter(({ problem, conflict }) => problem + conflict !== '')
     .map((group) => (

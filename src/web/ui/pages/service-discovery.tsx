@@ -20,19 +20,22 @@ const openPoolsMax = 8
 const smallPoolMax = 10
 
 export default function DiscoveryPage() {
-  const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', {}, 30_000)
-  const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>(
-    'api/v1/targets',
-    { state: 'dropped', scrapePool: '-' },
-    30_000,
-  )
-  const troubles = useApi<readonly Trouble[]>('api/v1/targets/discovery', {}, 30_000).answer?.data ?? []
-  const kept = useApi<TargetsOverview>('api/v1/targets/overview', {}, 30_000).answer?.data
+  const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', { everyMs: 30_000 })
+  const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>('api/v1/targets', {
+    parameters: { state: 'dropped', scrapePool: '-' },
+    everyMs: 30_000,
+  })
+  const troubles = useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 }).answer?.data ?? []
+  const kept = useApi<TargetsOverview>('api/v1/targets/overview', { everyMs: 30_000 }).answer?.data
   const [pool, setPool] = useParameter('pool')
   const [search, setSearch] = useParameter('search')
   const [state, chooseState] = useChoices('state')
   const isSearched = search.trim() !== ''
-  const found = useApi<DiscoveredCounts>(isSearched ? 'api/promhive/discovered' : '', { search }, 30_000).answer?.data
+  const found = useApi<DiscoveredCounts>('api/promhive/discovered', {
+    parameters: { search },
+    everyMs: 30_000,
+    isEnabled: isSearched,
+  }).answer?.data
   const keptIn: Counts = isSearched
     ? new Map(Object.entries(found ?? {}).map(([name, { kept: count }]) => [name, count]))
     : new Map(kept?.pools.map(({ name, up, down, unknown }) => [name, up + down + unknown]))

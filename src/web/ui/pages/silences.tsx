@@ -44,16 +44,19 @@ const shownMax = 500
 
 export default function SilencesPage() {
   const { parameters } = useAddress()
-  const silences = useApi<readonly Silence[]>(alertmanagerPath('api/v2/silences'), {}, 10_000)
+  const silences = useApi<readonly Silence[]>(alertmanagerPath('api/v2/silences'), { everyMs: 10_000 })
   const { answer } = silences
-  const silenced = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { active: 'false' }, 10_000)
+  const silenced = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), {
+    parameters: { active: 'false' },
+    everyMs: 10_000,
+  })
   const alertCountBySilence = useMemo(() => {
     const counts = new Map<string, number>()
     for (const { status } of silenced.answer?.data ?? [])
       for (const one of status.silencedBy) counts.set(one, (counts.get(one) ?? 0) + 1)
     return counts
   }, [silenced.answer])
-  const schedules = useApi<readonly ScheduleResponse[]>(alertmanagerPath(schedulesPath), {}, 10_000)
+  const schedules = useApi<readonly ScheduleResponse[]>(alertmanagerPath(schedulesPath), { everyMs: 10_000 })
   const intervals = useMutingIntervals()
   const reload = (): void => {
     schedules.again()

@@ -22,7 +22,10 @@ import { QueryText } from './status/query-text.tsx'
 import styles from './status/server-queries.module.css'
 
 export default function StatusPage() {
-  const info = useApi<RuntimeInfoData>('api/v1/status/runtimeinfo', { time_zone_data: '1' }, 15_000).answer?.data
+  const info = useApi<RuntimeInfoData>('api/v1/status/runtimeinfo', {
+    parameters: { time_zone_data: '1' },
+    everyMs: 15_000,
+  }).answer?.data
   const build = useApi<BuildInfoData>('api/v1/status/buildinfo').answer?.data
   const flags = useFlags()
   const hasSamples = flags !== null && flags['agent'] !== 'true'
@@ -81,7 +84,7 @@ export default function StatusPage() {
 }
 
 function Queries() {
-  const { answer, again } = useApi<QueriesOfServer>('api/promhive/queries', {}, 3_000)
+  const { answer, again } = useApi<QueriesOfServer>('api/promhive/queries', { everyMs: 3_000 })
   const { problem, send } = useOrder(again)
   if (answer === null) return null
   const { running, slowest, canStop } = answer.data

@@ -31,18 +31,21 @@ export default function TargetsPage() {
   // The scrape of a dead site succeeds, because the blackbox exporter responds
   const sites = useSites(flags?.['agent'] === 'false')
   const deadSites = sites.all.filter(({ state }) => state === 'down')
-  const { answer, again } = useApi<TargetsOverview>(
-    'api/v1/targets/overview',
-    { scrapePool: pool, health, search },
-    10_000,
-  )
+  const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', {
+    parameters: { scrapePool: pool, health, search },
+    everyMs: 10_000,
+  })
   const { counts, reasons, pools } = answer?.data ?? { counts: { up: 0, down: 0, unknown: 0 }, reasons: [], pools: [] }
   const [shownPools, morePools] = useFirst(pools, 50, 200)
   const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
   const isFiltered = pool !== '' || search !== '' || health.length > 0
   // The overview also counts the targets of agents, which have only their series here
   const hasTotal = flags?.['agent'] === 'false' && !isFiltered
-  const total = useApi<SeriesData>(hasTotal ? 'api/v1/query' : '', { query: 'count(up)' }, 10_000).answer?.data
+  const total = useApi<SeriesData>('api/v1/query', {
+    parameters: { query: 'count(up)' },
+    everyMs: 10_000,
+    isEnabled: hasTotal,
+  }).answer?.data
   const others = hasTotal && answer !== null ? Number(total?.result[0]?.value?.[1] ?? 0) - sizeOf(counts) : 0
   return (
     <>

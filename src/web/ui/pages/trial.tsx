@@ -30,7 +30,7 @@ import styles from './trial/trial.module.css'
 const addressOf = (path: string): string => new URL(path.slice(1), location.href).href
 
 export default function TrialPage() {
-  const report = useApi<TrialReport>(trialPath.slice(1), {}, 5_000).answer?.data
+  const report = useApi<TrialReport>(trialPath.slice(1), { everyMs: 5_000 }).answer?.data
   if (report === undefined) return <PageHeader title="Trial report" />
   const { prometheus, problems, obstacles, cost, progress } = report
   const nothing = <p class="quiet">{progress === '' ? 'Nothing was found.' : 'Nothing was found yet.'}</p>

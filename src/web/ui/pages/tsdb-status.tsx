@@ -121,16 +121,19 @@ function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: Limits
   const isTop = job + metric + label === ''
   const [window, setWindow] = useParameter('window', '1h')
   const query = { 'match[]': selectorOf(scope), focusLabel: label === '' ? 'job' : label, limit: '20' }
-  const status = useApi<TsdbStatusData>('api/v1/status/tsdb', query)
-  const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { ...query, limit: '10', window })
+  const status = useApi<TsdbStatusData>('api/v1/status/tsdb', { parameters: query })
+  const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { parameters: { ...query, limit: '10', window } })
   const counts = status.answer?.data
   const growth = grown.answer?.data
   const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(
     ({ name }) => name,
   )
   const isKnown = counts !== undefined && grown.state !== 'loading' && label === ''
-  const used = useApi<MetricUseData>(isKnown && !isTenant ? 'api/promhive/cardinality/use' : '', {
-    metric: [...new Set(listed)],
+  const used = useApi<MetricUseData>('api/promhive/cardinality/use', {
+    parameters: {
+      metric: [...new Set(listed)],
+    },
+    isEnabled: isKnown && !isTenant,
   })
   const use = used.answer?.data
   if (counts === undefined) return null

@@ -35,17 +35,24 @@ export function metricsOfTree(node: unknown): readonly string[] {
 type Props = Readonly<{ expr: string; labels: LabelSet; sinceMs: number; untilMs: number | null }>
 
 export function AlertDashboards({ expr, labels, sinceMs, untilMs }: Props) {
-  const tree = useApi<unknown>('api/v1/parse_query', { query: expr }).answer?.data
+  const tree = useApi<unknown>('api/v1/parse_query', { parameters: { query: expr } }).answer?.data
   const named = useMemo(() => metricsOfTree(tree), [tree])
   // Every target has `up`, so the target's other metrics decide which dashboards are about it
   const target = equalMatchers(labels).filter(({ name }) => name === 'job' || name === 'instance')
   const isOfTarget = named.includes('up') && target.length > 0
   const match = { 'match[]': `{__name__=~"${markers}", ${matchersText(target)}}` }
-  const exposed = useApi<readonly string[]>(isOfTarget ? 'api/v1/label/__name__/values' : '', match, 0, {
-    start: String((sinceMs - beforeMs) / 1000),
+  const exposed = useApi<readonly string[]>('api/v1/label/__name__/values', {
+    parameters: match,
+    liveParameters: {
+      start: String((sinceMs - beforeMs) / 1000),
+    },
+    isEnabled: isOfTarget,
   })
   const metrics = isOfTarget ? [...named.filter((name) => name !== 'up'), ...(exposed.answer?.data ?? [])] : named
-  const { answer } = useApi<DashboardList>(metrics.length === 0 ? '' : 'api/promhive/dashboards', { metric: metrics })
+  const { answer } = useApi<DashboardList>('api/promhive/dashboards', {
+    parameters: { metric: metrics },
+    isEnabled: metrics.length > 0,
+  })
   const found = (answer?.data.dashboards ?? []).slice(0, shownMax).map(({ uid, title }) => ({ uid, title }))
   // Every job has metrics, so there is always a dashboard for the job
   const all =

@@ -14,7 +14,7 @@ import { Usage } from './share-bar.tsx'
 import { bytesText } from './bytes-text.ts'
 
 export const useLimits = (): LimitsResponse | undefined =>
-  useApi<LimitsResponse>('api/promhive/limits', {}, 5_000).answer?.data
+  useApi<LimitsResponse>('api/promhive/limits', { everyMs: 5_000 }).answer?.data
 
 export function MemoryBudget() {
   const { memory, queries } = useLimits() ?? {}

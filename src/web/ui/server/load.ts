@@ -16,7 +16,7 @@ type Options = Readonly<{
    * What the data is about; default: the key. After a change of the key, the previous answer stays only if it has the
    * same subject.
    */
-  subject?: string
+  subject?: string | null
   /** Refreshes this often while the page is visible. */
   everyMs?: number
   /** Refreshes when this changes, for requests that follow the clock. */
@@ -46,19 +46,33 @@ export function useLoadState<T>(key: string | null, load: Load<T>, options: Opti
   return useMemo(() => ({ ...loader.value, isWanted, gaps: [], again: loader.again }), [loader.value, isWanted])
 }
 
+type ApiOptions = Readonly<{
+  /** A change of any parameter except `search` discards the previous answer. */
+  parameters?: Parameters
+  /**
+   * Further parameters whose change only refreshes the data, such as times that follow the clock. The previous answer
+   * stays until the next one arrives. They override `parameters` of the same name.
+   */
+  liveParameters?: Parameters
+  /** Refreshes this often while the page is visible. By default, nothing is polled. */
+  everyMs?: number
+  /** While false, nothing is requested and there is no answer. Default: true. */
+  isEnabled?: boolean
+}>
+
 /** Like `useApi`, for callers that show all four states themselves or pass them to a `LoadBoundary`. */
-export function useApiState<T>(
-  path: string,
-  parameters: Parameters = {},
-  everyMs = 0,
-  times: Parameters = {},
-): LoadedApi<T> {
+export function useApiState<T>(path: string, options: ApiOptions = {}): LoadedApi<T> {
+  const { parameters = {}, liveParameters = {}, everyMs = 0, isEnabled = true } = options
   const urlOf = (some: Parameters): string => `${path}?${formOf(some).toString()}`
-  const load: Load<ApiResponse<T>> = (signal) => callApi<T>(path, { ...parameters, ...times }, signal)
-  // A list must not vanish at each letter of a search
-  const subject = urlOf({ ...parameters, search: [] })
-  const loaded = useLoadState(path === '' ? null : urlOf(parameters), load, { subject, everyMs, tick: urlOf(times) })
-  return useMemo(() => ({ ...loaded, gaps: gapsIn(loaded.answer?.warnings ?? []) }), [loaded])
+  const load: Load<ApiResponse<T>> = (signal) => callApi<T>(path, { ...parameters, ...liveParameters }, signal)
+  const key = isEnabled ? urlOf(parameters) : null
+  // The subject omits `search`, so that a list does not vanish at each letter that the user types
+  const subject = isEnabled ? urlOf({ ...parameters, search: [] }) : null
+  const loaded = useLoadState(key, load, { subject, everyMs, tick: urlOf(liveParameters) })
+  return useMemo(
+    () => ({ ...loaded, gaps: gapsIn(loaded.answer?.warnings ?? []), again: isEnabled ? loaded.again : () => {} }),
+    [loaded],
+  )
 }
 
 /** Adds a state to the nearest boundary, and returns a function that removes it. */
@@ -97,11 +111,6 @@ export function useGaps(gaps: readonly string[] | undefined): void {
 export const useLoad = <T>(key: string | null, load: Load<T>, options?: Options): Loaded<T> =>
   useReported(useLoadState(key, load, options))
 
-/**
- * @param path '' if there is nothing to request.
- * @param everyMs 0: loads only once.
- * @param times further parameters, which follow the clock. Unlike a change of the others, theirs keeps the answer until
- * the next one.
- */
-export const useApi = <T>(path: string, parameters?: Parameters, everyMs?: number, times?: Parameters): LoadedApi<T> =>
-  useReported(useApiState<T>(path, parameters, everyMs, times))
+/** Requests `path`, which is relative to the page, and reports the state to the nearest `LoadBoundary`. */
+export const useApi = <T>(path: string, options?: ApiOptions): LoadedApi<T> =>
+  useReported(useApiState<T>(path, options))

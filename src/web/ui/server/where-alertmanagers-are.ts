@@ -16,7 +16,7 @@ type Found = Readonly<{ activeAlertmanagers: readonly Readonly<{ url: string }>[
 export function useAlertmanagers(): readonly string[] | null {
   const isAsked = serves === 'prometheus'
   const flags = useFlags() ?? {}
-  const found = useApi<Found>(isAsked ? 'api/v1/alertmanagers' : '').answer?.data.activeAlertmanagers
+  const found = useApi<Found>('api/v1/alertmanagers', { isEnabled: isAsked }).answer?.data.activeAlertmanagers
   const own = ownAlertmanager(flags)
   if (found === undefined) return own === '' ? null : [own]
   return [...new Set([...(own === '' ? [] : [own]), ...found.map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))])]

@@ -76,7 +76,7 @@ const marks: readonly Mark[] = [
 ]
 
 export const useCounts = (): LoadedApi<AlertCounts> =>
-  useApiState(serves === 'prometheus' ? 'api/promhive/alert_counts' : '', {}, 10_000)
+  useApiState('api/promhive/alert_counts', { everyMs: 10_000, isEnabled: serves === 'prometheus' })
 
 type Props = Readonly<{ /** A page. */ of: string; counts: LoadedApi<AlertCounts> }>
 

@@ -17,7 +17,7 @@ type Replay = Readonly<{ min: number; max: number; current: number }>
 const reloadFailed: ManualTopic = 'runbook-server#a-reload-has-failed'
 
 export function Notices({ path }: Readonly<{ path: string }>) {
-  const loaded = useApiState<readonly ServerNotice[]>(path, {}, 5_000)
+  const loaded = useApiState<readonly ServerNotice[]>(path, { everyMs: 5_000 })
   const { answer, problem: cause } = loaded
   // This request takes the server no time
   const problem = cause === late ? unreachable : cause
@@ -49,7 +49,7 @@ export function Notices({ path }: Readonly<{ path: string }>) {
 }
 
 function Progress() {
-  const replay = useApi<Replay>('api/v1/status/walreplay', {}, 1_000).answer?.data
+  const replay = useApi<Replay>('api/v1/status/walreplay', { everyMs: 1_000 }).answer?.data
   if (replay === undefined || replay.max <= replay.min) return null
   return (
     <progress

@@ -29,13 +29,15 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   const [typed, setTyped] = useState('')
   const [at, setAt] = useState(0)
   const isPrometheus = serves === 'prometheus'
-  const ownSilences = showsAlertmanager(useFlags()) ? 'alertmanager/api/v2/silences' : ''
+  const hasSilences = showsAlertmanager(useFlags()) || !isPrometheus
   const hasSamples = useFlags()?.['agent'] !== 'true' && isPrometheus
   const sources = {
-    alerts: useApiState<AlertsData>(hasSamples ? 'api/v1/alerts' : ''),
-    dashboards: useApiState<DashboardList>(hasSamples ? 'api/promhive/dashboards' : ''),
-    metrics: useApiState<readonly string[]>(hasSamples ? 'api/v1/label/__name__/values' : ''),
-    silences: useApiState<readonly Silence[]>(isPrometheus ? ownSilences : 'api/v2/silences'),
+    alerts: useApiState<AlertsData>('api/v1/alerts', { isEnabled: hasSamples }),
+    dashboards: useApiState<DashboardList>('api/promhive/dashboards', { isEnabled: hasSamples }),
+    metrics: useApiState<readonly string[]>('api/v1/label/__name__/values', { isEnabled: hasSamples }),
+    silences: useApiState<readonly Silence[]>(isPrometheus ? 'alertmanager/api/v2/silences' : 'api/v2/silences', {
+      isEnabled: hasSilences,
+    }),
   }
   const alerts = sources.alerts.answer?.data.alerts ?? []
   const dashboards = sources.dashboards.answer?.data.dashboards ?? []

@@ -24,7 +24,11 @@ export function useFirstRange(usual: TimeRange, mayShorten = true): TimeRange {
 
   const end = Math.ceil(useNow(60_000) / 1000)
   const times = { start: String(end - 3_600), end: String(end), step: String(stepSeconds) }
-  const { answer } = useApi<SeriesData>(isWanted ? 'api/v1/query_range' : '', { query: 'group(up)' }, 0, times)
+  const { answer } = useApi<SeriesData>('api/v1/query_range', {
+    parameters: { query: 'group(up)' },
+    liveParameters: times,
+    isEnabled: isWanted,
+  })
 
   const steps = answer?.data.result[0]?.values ?? []
   // The first scrape was up to one step before the first step that has it

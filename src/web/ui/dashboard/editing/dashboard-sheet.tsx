@@ -172,7 +172,7 @@ function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draf
 
 /** Loading a version is an edit like any other: it is shown, and can be saved or undone. */
 function Versions({ draft, uid }: Readonly<{ draft: Draft; uid: string }>) {
-  const loaded = useApiState<readonly VersionData[]>('api/promhive/dashboard/versions', { uid })
+  const loaded = useApiState<readonly VersionData[]>('api/promhive/dashboard/versions', { parameters: { uid } })
   const { answer } = loaded
   const [failure, setFailure] = useState('')
   const load = (version: string): void =>

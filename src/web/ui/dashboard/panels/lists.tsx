@@ -20,7 +20,7 @@ import { followed } from '../links.ts'
 const entriesMax = 100
 
 export function AlertsPanel({ panel, scope }: PanelProps) {
-  const loaded = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
+  const loaded = useApi<AlertsData>('api/v1/alerts', { everyMs: 30_000 })
   const written = panel.options.alertList!
   const options = { ...written, name: readable(written.name, scope), labels: inExpression(written.labels, scope) }
   const active = loaded.answer?.data.alerts ?? []

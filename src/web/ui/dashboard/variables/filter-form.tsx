@@ -17,9 +17,12 @@ function useSuggestions(
   { fixed = [] }: VariableData,
 ): readonly string[] {
   return (
-    useApi<readonly string[]>(isWanted ? path : '', {
-      limit: String(offeredMax),
-      ...(fixed.length > 0 && { 'match[]': withMatchers('{__name__!=""}', matchersOf(fixed)) }),
+    useApi<readonly string[]>(path, {
+      parameters: {
+        limit: String(offeredMax),
+        ...(fixed.length > 0 && { 'match[]': withMatchers('{__name__!=""}', matchersOf(fixed)) }),
+      },
+      isEnabled: isWanted,
     }).answer?.data ?? []
   )
 }

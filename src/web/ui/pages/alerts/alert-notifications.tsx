@@ -27,16 +27,19 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
   const filter = equalMatchers(labels).map(matcherText)
   const flags = useFlags()
   const isShown = showsAlertmanager(flags)
-  const decided = useApi<DecisionsResponse>(isShown ? 'alertmanager/api/promhive/decisions' : '', { filter }, 10_000)
+  const decided = useApi<DecisionsResponse>('alertmanager/api/promhive/decisions', {
+    parameters: { filter },
+    everyMs: 10_000,
+    isEnabled: isShown,
+  })
   const alertmanagers = useAlertmanagers()
   const groups = decided.answer?.data.groups ?? []
   const decisions = newestFirst(groups.flatMap((group) => group.decisions))
   const [isWhole, setWhole] = useState(false)
-  const incident = useApi<Incident>(
-    hasAlertmanager(flags) && incidentId !== undefined ? `${incidentsApi}/${incidentId}` : '',
-    {},
-    10_000,
-  )
+  const incident = useApi<Incident>(`${incidentsApi}/${incidentId}`, {
+    everyMs: 10_000,
+    isEnabled: hasAlertmanager(flags) && incidentId !== undefined,
+  })
   const recorded = incident.answer?.data
   const events =
     recorded === undefined ? [] : recordedEvents(recorded, isShown).filter(({ isChange }) => isChange !== true)

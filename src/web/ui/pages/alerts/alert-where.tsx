@@ -35,11 +35,10 @@ export function Where({ labels, siblings }: { labels: LabelSet; siblings: readon
 /** For alerts about `up`: the error of the target's last scrape. */
 export function ScrapeError({ labels }: { labels: LabelSet }) {
   const { instance = '', job = '' } = labels
-  const found = useApi<TargetsOverview>(
-    'api/v1/targets/overview',
-    { health: 'down', search: `${job} ${instance}` },
-    10_000,
-  ).answer?.data
+  const found = useApi<TargetsOverview>('api/v1/targets/overview', {
+    parameters: { health: 'down', search: `${job} ${instance}` },
+    everyMs: 10_000,
+  }).answer?.data
   const target = found?.pools
     .flatMap(({ targets }) => targets)
     .find((one) =>

@@ -13,7 +13,7 @@ import type { LabelSet } from '../../text.ts'
 export function useStoredLabels(labels: LabelSet): LabelSet | null {
   const match = `ALERTS${selectorOf({ alertname: labels['alertname'] ?? '' })}`
   const start = useMemo(() => String(Math.floor(nowMs() / 1000) - 30 * 86_400), [])
-  const { state, answer } = useApi<readonly string[]>('api/v1/labels', { 'match[]': match, start })
+  const { state, answer } = useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': match, start } })
   if (state === 'loading') return null
 
   const names = answer?.data ?? []

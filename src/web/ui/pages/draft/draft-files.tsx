@@ -24,7 +24,10 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
     time: String((firing?.firedAtMs ?? 0) / 1000),
     alert: seriesText(firing?.labels ?? {}),
   }
-  const test = useApiState<string>(isTest && firing !== undefined ? 'api/promhive/backtest/unit_test' : '', parameters)
+  const test = useApiState<string>('api/promhive/backtest/unit_test', {
+    parameters,
+    isEnabled: isTest && firing !== undefined,
+  })
   const text = isTest ? (test.answer?.data ?? '') : kind === 'Rule file' ? ruleFile(rule) : prometheusRule(rule)
   return (
     <section>

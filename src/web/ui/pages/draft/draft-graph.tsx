@@ -42,10 +42,12 @@ export function DraftGraph({
   const firstMs = endMs - Math.floor((endMs - startMs) / stepMs) * stepMs
   const grid = { start: String(firstMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
   const { answer } = useApi<SeriesData>('api/v1/query_range', {
-    query,
-    ...grid,
-    ...restriction,
-    limit: String(linesMax + 1),
+    parameters: {
+      query,
+      ...grid,
+      ...restriction,
+      limit: String(linesMax + 1),
+    },
   })
   const all = answer?.data.result ?? []
   const lines = useMemo(() => {

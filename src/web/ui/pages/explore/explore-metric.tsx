@@ -54,7 +54,7 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
     'g0.range_input': durationOf(Math.round(rangeMs / 1000) * 1000),
     'g0.end_input': endMs === null ? [] : new Date(endMs).toISOString().slice(0, 19).replace('T', ' '),
   })
-  const labels = useApi<readonly string[]>('api/v1/labels', { 'match[]': selectorOf(metric, filters) })
+  const labels = useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': selectorOf(metric, filters) } })
   const names = (labels.answer?.data ?? []).filter((name) => name !== '__name__' && name !== 'le')
   const keep = (name: string, value: string): void =>
     setFilter(

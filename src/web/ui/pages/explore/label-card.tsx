@@ -38,9 +38,11 @@ type Props = Readonly<{
 export function LabelCard({ name, metric, filters, quantile, range, endMs, isSplit, split, keep }: Props) {
   const label = /^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name)
   const { answer } = useApi<Vector>('api/v1/query', {
-    query: `sort_desc(count by (${label}) (${selectorOf(metric, filters)}))`,
-    limit: '1000',
-    time: endMs === null ? [] : String(endMs / 1000),
+    parameters: {
+      query: `sort_desc(count by (${label}) (${selectorOf(metric, filters)}))`,
+      limit: '1000',
+      time: endMs === null ? [] : String(endMs / 1000),
+    },
   })
   const [hovered, setHovered] = useState<number | null>(null)
   const all = answer?.data.result ?? []

@@ -66,7 +66,10 @@ export const SentOn = ({ endpoints }: { endpoints: readonly string[] }) =>
 
 /** @param job a value of the label `job`, which need not be the name of a scrape job; '' for all series. */
 export function DropRule({ metrics, job }: { metrics: readonly string[]; job: string }) {
-  const loaded = useApi<TargetsOverview>(job === '' ? '' : 'api/v1/targets/overview', { search: job })
+  const loaded = useApi<TargetsOverview>('api/v1/targets/overview', {
+    parameters: { search: job },
+    isEnabled: job !== '',
+  })
   if (job !== '' && loaded.state === 'loading') return null
   const scrapeJobs = (loaded.answer?.data.pools ?? [])
     .filter(({ targets }) => targets.some(({ labels }) => labels['job'] === job))

@@ -174,7 +174,10 @@ function Why(props: WhyProps) {
 }
 
 function DecisionsOfGroup({ group, receiver, known }: WhyProps) {
-  const { answer } = useApi<DecisionsResponse>(alertmanagerPath('api/promhive/decisions'), { group }, 10_000)
+  const { answer } = useApi<DecisionsResponse>(alertmanagerPath('api/promhive/decisions'), {
+    parameters: { group },
+    everyMs: 10_000,
+  })
   // Routes with the same matchers have the same group keys
   const decisions = (answer?.data.groups ?? [])
     .flatMap((one) => one.decisions)

@@ -16,11 +16,10 @@ const ordinary = ['sent', 'failed']
 export function History({ known }: { known: Known }) {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('decision', ordinary)
-  const { answer } = useApi<HistoryResponse>(
-    alertmanagerPath('api/promhive/history'),
-    { decision: chosen, ...(search !== '' && { search }) },
-    10_000,
-  )
+  const { answer } = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), {
+    parameters: { decision: chosen, ...(search !== '' && { search }) },
+    everyMs: 10_000,
+  })
   const decisions = answer?.data.decisions ?? []
   return (
     <>

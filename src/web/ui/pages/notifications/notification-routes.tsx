@@ -29,7 +29,7 @@ export function RoutingTest() {
   const read = readMatchers(text)
   const isGood = read !== null && read.every(({ isEqual, isRegex }) => isEqual && !isRegex)
   const labels = JSON.stringify(Object.fromEntries((isGood ? read : []).map(({ name, value }) => [name, value])))
-  const { answer } = useApi<Found>(alertmanagerPath('api/promhive/receivers'), { labels })
+  const { answer } = useApi<Found>(alertmanagerPath('api/promhive/receivers'), { parameters: { labels } })
   return (
     <>
       <div class="bar">

@@ -26,7 +26,7 @@ import { sinceText } from '../../text.ts'
 import styles from './notifications.module.css'
 
 export function Receivers() {
-  const { answer, again } = useApi<DeliveriesResponse>(alertmanagerPath(deliveriesPath), {}, 10_000)
+  const { answer, again } = useApi<DeliveriesResponse>(alertmanagerPath(deliveriesPath), { everyMs: 10_000 })
   const receivers = Map.groupBy(answer?.data.integrations ?? [], (one) => JSON.stringify([one.owner, one.receiver]))
   if (answer === null) return null
   if (receivers.size === 0)

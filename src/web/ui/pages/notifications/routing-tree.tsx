@@ -34,8 +34,8 @@ type Route = Readonly<
 
 /** Shows nothing to tenants, who may not read the routes of all. */
 export function RoutingTree() {
-  const path = isTenant ? '' : alertmanagerPath('api/promhive/routes')
-  const root = useApi<Readonly<{ route?: Route }>>(path, {}, 60_000).answer?.data.route
+  const path = alertmanagerPath('api/promhive/routes')
+  const root = useApi<Readonly<{ route?: Route }>>(path, { everyMs: 60_000, isEnabled: !isTenant }).answer?.data.route
   if (root === undefined) return null
   return (
     <section class={classes('box', styles.tree)} aria-label="Routing tree">

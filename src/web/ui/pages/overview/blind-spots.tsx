@@ -50,7 +50,7 @@ const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labe
 
 export function useBlindSpots() {
   // A trial notifies nobody, and has no such list
-  const loaded = useApiState<readonly BlindSpot[]>(isTrial ? '' : relative(blindSpotsPath), {}, 10_000)
+  const loaded = useApiState<readonly BlindSpot[]>(relative(blindSpotsPath), { everyMs: 10_000, isEnabled: !isTrial })
   const { data: all = [], omitted = 0, suggestedRule } = (loaded.answer ?? {}) as Partial<BlindSpotsResponse>
   return { loaded, all, omitted, suggestedRule }
 }

@@ -34,7 +34,10 @@ function ChangeList({ chosen, range }: Props) {
   const nearby = useNearby({ id: '', labels: {} }, [ofTargets], range.endMs)
   // The range ends at a whole second, and would lack an alert that has started firing since
   const ofAlerts = { startMs: range.startMs, endMs: range.endMs + (chosen.to === 'now' ? 1000 : 0) }
-  const incidents = useApi<IncidentList>(incidentsApi, { limit: String(incidentsMax) }, 0, inSeconds(ofAlerts))
+  const incidents = useApi<IncidentList>(incidentsApi, {
+    parameters: { limit: String(incidentsMax) },
+    liveParameters: inSeconds(ofAlerts),
+  })
   const [rowsMax, setRowsMax] = useState(firstRows)
   const { related = [], elsewhere = [], notes = [], gaps = [] } = nearby.answer ?? {}
   const all = [

@@ -12,7 +12,7 @@ const dashboardsMax = 12
 
 /** @param troubledJobs those with a firing alert or a target that is down. */
 export function Dashboards({ troubledJobs }: { troubledJobs: readonly string[] }) {
-  const all = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', {}, 30_000).answer?.data
+  const all = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', { everyMs: 30_000 }).answer?.data
   if (all === undefined) return null
   if (all.length === 0) return <NoRows>Dashboards appear with the first samples.</NoRows>
 

@@ -23,7 +23,7 @@ const linesMax = 6
  * requests for them.
  */
 export function useAlerts() {
-  const loaded = useApiState<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
+  const loaded = useApiState<RulesData>('api/v1/rules', { parameters: { type: 'alert' }, everyMs: 10_000 })
   const { known, sources, isAcknowledged, reload } = useKnown(useApiState)
   const incidents = useActiveIncidents()
   const rules = loaded.answer?.data.groups.flatMap((group) => group.rules) ?? []
@@ -63,11 +63,11 @@ export function Firing(alerts: Alerts) {
 
 function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonly<{ shown: readonly Row[] }>) {
   const hasAlertmanager = showsAlertmanager(useFlags())
-  const history = useApi<HistoryResponse>(
-    hasAlertmanager ? 'alertmanager/api/promhive/history' : '',
-    deliveries,
-    10_000,
-  ).answer
+  const history = useApi<HistoryResponse>('alertmanager/api/promhive/history', {
+    parameters: deliveries,
+    everyMs: 10_000,
+    isEnabled: hasAlertmanager,
+  }).answer
   const lost = useMemo(() => lostMessages(history?.data), [history])
   // Loaded while the server responds
   const AlertLines = useLater(async () => (await import('../alerts/alert-lines.tsx')).AlertLines)

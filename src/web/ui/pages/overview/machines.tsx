@@ -37,11 +37,10 @@ const stateNames = { down: 'Down', missing: 'No data', up: 'Up' }
 const percentText = (ratio: number): string => `${Math.round(Math.max(0, ratio) * 100)}%`
 
 export function useMachines(firing: readonly Row[]) {
-  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(
-    'api/v1/query',
-    { query: machinesQuery },
-    15_000,
-  )
+  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>('api/v1/query', {
+    parameters: { query: machinesQuery },
+    everyMs: 15_000,
+  })
   return { loaded, all: useMemo(() => machinesOf(loaded.answer?.data.result ?? [], firing), [loaded.answer, firing]) }
 }
 

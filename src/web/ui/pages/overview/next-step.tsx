@@ -12,18 +12,19 @@ const steps = ['Monitor something', 'Add an alert', 'Get notified'] as const
 export function NextStep({ targets, hasRules }: { targets: number; hasRules: boolean }) {
   const flags = useFlags()
   const isEmbedded = hasAlertmanager(flags)
-  const jobs = useApi<readonly string[]>(targets <= 1 ? 'api/v1/label/job/values' : '', { limit: '10' }, 30_000).answer
-    ?.data
-  const external = useApi<{ activeAlertmanagers: readonly unknown[] }>(
-    flags === null || isEmbedded ? '' : 'api/v1/alertmanagers',
-    {},
-    30_000,
-  ).answer?.data
-  const routes = useApi<{ receivers: readonly object[] }>(
-    showsAlertmanager(flags) ? 'alertmanager/api/promhive/routes' : '',
-    {},
-    60_000,
-  ).answer?.data
+  const jobs = useApi<readonly string[]>('api/v1/label/job/values', {
+    parameters: { limit: '10' },
+    everyMs: 30_000,
+    isEnabled: targets <= 1,
+  }).answer?.data
+  const external = useApi<{ activeAlertmanagers: readonly unknown[] }>('api/v1/alertmanagers', {
+    everyMs: 30_000,
+    isEnabled: flags !== null && !isEmbedded,
+  }).answer?.data
+  const routes = useApi<{ receivers: readonly object[] }>('alertmanager/api/promhive/routes', {
+    everyMs: 60_000,
+    isEnabled: showsAlertmanager(flags),
+  }).answer?.data
   if (targets <= 1 && jobs === undefined) return null
   // Samples may also arrive by remote write, without any target
   if (targets <= 1 && jobs!.every((job) => ownJobs.includes(job)))

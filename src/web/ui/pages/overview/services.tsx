@@ -19,15 +19,18 @@ const shareText = (share: number): string => `${figureText(share * 100)}%`
 
 export function Services({ range }: { range: SampledRange }) {
   const start = String(Math.floor(useNow(60_000) / 1000) - 600)
-  const names = useApiState<readonly string[]>('api/v1/label/__name__/values', { 'match[]': namesSelector }, 0, {
-    start,
+  const names = useApiState<readonly string[]>('api/v1/label/__name__/values', {
+    parameters: { 'match[]': namesSelector },
+    liveParameters: {
+      start,
+    },
   })
   const sources = useMemo(() => sourcesOf(names.answer?.data ?? []), [names.answer])
-  const rates = useApiState<SeriesData>(
-    sources.length === 0 ? '' : 'api/v1/query',
-    { query: servicesQuery(sources) },
+  const rates = useApiState<SeriesData>('api/v1/query', {
+    parameters: { query: servicesQuery(sources) },
     everyMs,
-  )
+    isEnabled: sources.length > 0,
+  })
   const all = useMemo(() => servicesOf(sources, rates.answer?.data.result ?? []), [sources, rates.answer])
   const [rowsMax, setRowsMax] = useState(firstRows)
   if (all.length === 0) return <WithoutRows title="Services" loaded={isReliable(names) ? rates : names} />
@@ -49,7 +52,8 @@ function ServiceTable({ services, range }: { services: readonly Service[]; range
   const trends = useTrends(Object.fromEntries(expressions), range)
   const query = combined(Object.fromEntries(expressions.filter(([name]) => name.startsWith('latency'))))
   const latencies =
-    useApi<SeriesData>(query === '' ? '' : 'api/v1/query', {}, everyMs, { query }).answer?.data.result ?? []
+    useApi<SeriesData>('api/v1/query', { liveParameters: { query }, everyMs, isEnabled: query !== '' }).answer?.data
+      .result ?? []
   return (
     <TrendTable columns={['Job', 'Requests', 'Errors', 'Latency, p90']}>
       {services.map(({ job, metric, perSecond, errorShare, level }) => {

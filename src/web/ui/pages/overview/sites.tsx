@@ -51,11 +51,11 @@ function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]
 }
 
 export function useSites(isWanted = true) {
-  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(
-    isWanted ? 'api/v1/query' : '',
-    { query },
-    10_000,
-  )
+  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>('api/v1/query', {
+    parameters: { query },
+    everyMs: 10_000,
+    isEnabled: isWanted,
+  })
   const all = useMemo(() => {
     const probes = Map.groupBy(loaded.answer?.data.result ?? [], ({ metric }) => selectorOf(metric))
     const rank = ({ state }: Site): number => Object.keys(levels).indexOf(state)

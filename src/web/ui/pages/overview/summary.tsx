@@ -45,8 +45,8 @@ type Props = Readonly<{
 
 export function Summary(props: Props) {
   const { alerts, targets, sites, range } = props
-  const totals = useApi<SeriesData>('api/v1/query', { query: totalsQuery }, 10_000)
-  const hive = useApi<AlertCounts>(isHive(useFlags()) ? 'api/promhive/alert_counts' : '', {}, 10_000)
+  const totals = useApi<SeriesData>('api/v1/query', { parameters: { query: totalsQuery }, everyMs: 10_000 })
+  const hive = useApi<AlertCounts>('api/promhive/alert_counts', { everyMs: 10_000, isEnabled: isHive(useFlags()) })
   const trends = useTrends(trendExpressions, range)
   const health = healthOf(props, totals, hive)
   const { level, text } = headlineOf(health)

@@ -18,10 +18,13 @@ export const sparklinesMax = 30
 export function useTrends(expressions: Readonly<Record<string, string>>, range: SampledRange | undefined) {
   const query = combined(expressions)
   const { step, ...times } = range === undefined ? { step: '' } : timesOfQuery(range)
-  const { answer } = useApi<SeriesData>(query === '' || step === '' ? '' : 'api/v1/query_range', {}, 0, {
-    query,
-    step,
-    ...times,
+  const { answer } = useApi<SeriesData>('api/v1/query_range', {
+    liveParameters: {
+      query,
+      step,
+      ...times,
+    },
+    isEnabled: query !== '' && step !== '',
   })
   const byName = Map.groupBy(answer?.data.result ?? [], ({ metric }) => metric[tag])
   return (name: string): readonly WireSeries[] => byName.get(name) ?? []

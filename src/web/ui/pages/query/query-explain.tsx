@@ -19,7 +19,7 @@ export function Explain({ exprs, ...times }: ExplainProps) {
 }
 
 function OneExpression({ expr, timeMs, range }: { expr: string } & Omit<ExplainProps, 'exprs'>) {
-  const { answer } = useApi<QueryParts>('api/promhive/query_parts', { query: expr })
+  const { answer } = useApi<QueryParts>('api/promhive/query_parts', { parameters: { query: expr } })
   const type = answer?.data.whole.type
   const isDrawable = type === 'vector' || type === 'scalar'
   return (

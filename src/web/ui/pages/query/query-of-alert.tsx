@@ -14,7 +14,9 @@ const shownMax = 3
 const days = 30
 
 export function OfAlert({ expr }: { expr: string }) {
-  const groups = useApi<RulesData>('api/v1/rules', { type: 'alert', exclude_alerts: 'true' }).answer?.data.groups ?? []
+  const groups =
+    useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert', exclude_alerts: 'true' } }).answer?.data.groups ??
+    []
   const names = [
     ...new Set(groups.flatMap((group) => group.rules).flatMap(({ query, name }) => (query === expr ? [name] : []))),
   ]
@@ -22,7 +24,11 @@ export function OfAlert({ expr }: { expr: string }) {
   const now = useNow(30_000)
   const start = String(Math.floor(now / 1000) - days * 86_400)
   const filter = { 'match[]': search, state: ['firing', 'resolved'] }
-  const list = useApi<IncidentList>(names.length === 0 ? '' : incidentsApi, filter, 0, { start }).answer?.data
+  const list = useApi<IncidentList>(incidentsApi, {
+    parameters: filter,
+    liveParameters: { start },
+    isEnabled: names.length > 0,
+  }).answer?.data
   if (list === undefined) return null
   const firingFirst = list.incidents.toSorted((a, b) => Number(a.endMs !== null) - Number(b.endMs !== null))
   return (

@@ -10,7 +10,7 @@ import { bytesText } from '../../parts/bytes-text.ts'
 
 export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | null }) {
   const time = timeMs === null ? {} : { time: String(timeMs / 1000) }
-  const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...time })
+  const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { parameters: { query: expr, ...time } })
   if (answer === null) return null
   const { root, workers, stages, bytesToShards, bytesToCoordinator } = answer.data
   if (stages === 0)
@@ -64,7 +64,9 @@ export type GraphRange = Pick<SampledRange, 'startMs' | 'endMs' | 'stepMs'>
 
 /** Says whether a refresh of this range would reuse steps, or why not. */
 export function StepReuse({ expr, range }: { expr: string; range: GraphRange }) {
-  const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...timesOfQuery(range) })
+  const { answer } = useApi<QueryPlan>('api/promhive/query_plan', {
+    parameters: { query: expr, ...timesOfQuery(range) },
+  })
   return answer ? <p class="hint small">{reuseText(answer.data.reuse)}</p> : null
 }
 

@@ -94,9 +94,11 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
 /** Says that the result was truncated, and requests the full number of series. */
 function TruncationNotice({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: number }) {
   const { answer } = useApi<{ result: readonly WireSeries[] }>('api/v1/query', {
-    // The line break ends a comment that the expression may have
-    query: `count(${expr}\n)`,
-    time: String(timeMs / 1000),
+    parameters: {
+      // The line break ends a comment that the expression may have
+      query: `count(${expr}\n)`,
+      time: String(timeMs / 1000),
+    },
   })
   const count = answer === null ? 'the' : countText(Number(answer.data.result[0]?.value?.[1] ?? shown))
   return (

@@ -15,13 +15,13 @@ export type MutingInterval = Readonly<{ name: string; receivers: readonly string
 /** Null while it is unknown. There may be many alerts, so they are requested only if some group is muted. */
 export function useMutingIntervals(): readonly MutingInterval[] | null {
   type Summary = Readonly<{ mutedBy?: readonly string[] }>
-  const summaries = useApi<readonly Summary[]>(alertmanagerPath('api/promhive/groups'), {}, 10_000).answer?.data
+  const summaries = useApi<readonly Summary[]>(alertmanagerPath('api/promhive/groups'), { everyMs: 10_000 }).answer
+    ?.data
   const isAnyMuted = summaries?.some(({ mutedBy }) => mutedBy !== undefined)
-  const { answer } = useApi<readonly SentGroup[]>(
-    isAnyMuted ? alertmanagerPath('api/v2/alerts/groups') : '',
-    {},
-    10_000,
-  )
+  const { answer } = useApi<readonly SentGroup[]>(alertmanagerPath('api/v2/alerts/groups'), {
+    everyMs: 10_000,
+    isEnabled: isAnyMuted === true,
+  })
   const intervals = useMemo(() => answer && mutingIntervalsOf(answer.data), [answer])
   return isAnyMuted === false ? [] : intervals
 }

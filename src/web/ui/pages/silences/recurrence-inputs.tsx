@@ -80,7 +80,10 @@ export function RecurrenceInputs({ repeat, fields, change, children }: Props) {
 /** Asks the server, which decides on the windows, after a pause in typing. @param recurrence null: incomplete. */
 export function usePreview(recurrence: Recurrence | null): LoadedApi<SchedulePreviewResponse> {
   const isSettled = useSettled(JSON.stringify(recurrence))
-  return useApiState(recurrence !== null && isSettled ? alertmanagerPath(schedulePreviewPath) : '', { ...recurrence })
+  return useApiState(alertmanagerPath(schedulePreviewPath), {
+    parameters: { ...recurrence },
+    isEnabled: recurrence !== null && isSettled,
+  })
 }
 
 export function Preview({ of, timezone }: Readonly<{ of: ReturnType<typeof usePreview>; timezone: string }>) {

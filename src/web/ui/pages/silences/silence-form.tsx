@@ -302,8 +302,11 @@ function useMatches(text: string) {
   // While the user types, there are no matchers. The empty path and the null key then prevent both requests
   const matchers = useSettled(text) ? (readMatchers(text) ?? []) : []
   const filter = matchers.map(matcherText)
-  const pathOf = (path: string): string => (filter.length === 0 ? '' : alertmanagerPath(path))
-  const alerts = useApiState<readonly SentAlert[]>(pathOf('api/v2/alerts'), { filter }, 10_000)
+  const alerts = useApiState<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), {
+    parameters: { filter },
+    everyMs: 10_000,
+    isEnabled: filter.length > 0,
+  })
   const sent = useLoadState(filter.join() || null, (signal) => pastNotifications(matchers, signal))
   return { found: alerts.answer?.data ?? null, notifications: sent.answer ?? '', sources: [alerts, sent] }
 }

@@ -37,7 +37,10 @@ const panelsMax = 3
 export function QueryCosts() {
   const [by, setBy] = useParameter('by', 'dashboard')
   const [range, setRange] = useParameter('range', '1h')
-  const data = useApi<QueryCostsData>(queryCostsApi, { by, range, limit: String(rowsMax) }, 10_000).answer?.data
+  const data = useApi<QueryCostsData>(queryCostsApi, {
+    parameters: { by, range, limit: String(rowsMax) },
+    everyMs: 10_000,
+  }).answer?.data
   return (
     <section>
       <h2>Who loads the server?</h2>

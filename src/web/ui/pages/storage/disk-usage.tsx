@@ -22,7 +22,7 @@ const refreshMs = 15_000
 
 /** The children are further ways to free space. */
 export function DiskUsage({ children }: { children: ComponentChildren }) {
-  const usage = useApiState<StorageData>('api/promhive/storage', {}, refreshMs)
+  const usage = useApiState<StorageData>('api/promhive/storage', { everyMs: refreshMs })
   const sampled = useContents()
   const data = usage.answer?.data
   const contents = sampled.answer?.data

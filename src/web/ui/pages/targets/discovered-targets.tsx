@@ -18,7 +18,7 @@ export function DiscoveredTargets({
   search,
   state,
 }: Readonly<{ pool: string; search: string; state: readonly string[] }>) {
-  const { answer } = useApi<TargetsData>('api/v1/targets', { scrapePool: pool }, 30_000)
+  const { answer } = useApi<TargetsData>('api/v1/targets', { parameters: { scrapePool: pool }, everyMs: 30_000 })
   const wants = (kind: string): boolean => state.length === 0 || state.includes(kind)
   const found = answer?.data
   const all = [
@@ -104,8 +104,10 @@ type Step = Readonly<{ rule: Readonly<Record<string, unknown>>; output: LabelSet
 
 function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {
   const { answer } = useApi<Readonly<{ steps: readonly Step[] }>>('api/v1/targets/relabel_steps', {
-    scrapePool: pool,
-    labels: JSON.stringify(labels),
+    parameters: {
+      scrapePool: pool,
+      labels: JSON.stringify(labels),
+    },
   })
   const steps = answer?.data.steps ?? []
   return (

@@ -47,7 +47,7 @@ type Props = Readonly<{
 export function LabelFilter({ label, selector, variables, filter, set }: Props) {
   const [search, setSearch] = useState('')
   const parameters = { 'match[]': selector, limit: String(loadedMax) }
-  const loaded = useApiState<readonly string[]>(`api/v1/label/${encodeURIComponent(label)}/values`, parameters)
+  const loaded = useApiState<readonly string[]>(`api/v1/label/${encodeURIComponent(label)}/values`, { parameters })
   const values = loaded.answer?.data ?? []
 
   const chosen = filter === null ? [] : patternsOf(filter)

@@ -15,7 +15,7 @@ export type Metrics = ReadonlyMap<string, Metric>
 /** Null until the names and types are known. */
 export function useMetrics(): Metrics | null {
   const names = useApi<readonly string[]>('api/v1/label/__name__/values').answer
-  const metadata = useApi<Metadata>('api/v1/metadata', { limit_per_metric: '1' })
+  const metadata = useApi<Metadata>('api/v1/metadata', { parameters: { limit_per_metric: '1' } })
   return useMemo(() => {
     if (names === null || metadata.state === 'loading') return null
     return new Map(metricsOf(names.data, metadata.answer?.data ?? {}).map((one) => [one.name, one]))

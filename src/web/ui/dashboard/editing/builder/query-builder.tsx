@@ -58,7 +58,7 @@ type ChoicesProps = Readonly<{ recipe: Recipe; variables: readonly string[]; cha
 function Choices({ recipe, variables, change }: ChoicesProps) {
   const { metric, calculation, filters, by } = recipe
   const selector = selectorOf(metric, [])
-  const known = useApi<readonly string[]>('api/v1/labels', { 'match[]': selector }).answer?.data ?? []
+  const known = useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': selector } }).answer?.data ?? []
   const labels = known.filter((name) => name !== '__name__' && (name !== 'le' || !metric.hasBuckets))
   const unfiltered = labels.filter((label) => !filters.some(({ name }) => name === label))
   const setFilter = (i: number, filter: Matcher | null): void =>

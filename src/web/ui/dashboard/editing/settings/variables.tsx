@@ -85,7 +85,7 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
   const label = form.label.trim()
   const content = form.content.trim()
   const isQuery = type === 'query'
-  const labels = useApi<readonly string[]>('api/v1/labels', { limit: '1000' }).answer?.data ?? []
+  const labels = useApi<readonly string[]>('api/v1/labels', { parameters: { limit: '1000' } }).answer?.data ?? []
   const name = label.replace(/^[$_]+|_+$/g, '')
   const isTaken = taken.includes(name)
 
