@@ -186,7 +186,7 @@ describe.each([1, 3])('with %i workers', (workers) => {
     await expectReason(range('sum(load)', 39), 'covers too little')
     await client.write([sample('load', 'late', 10)])
     await expectReason(range('sum(load)', 39), 'have changed')
-    await expectReason(range('sum(load)', 39), 'arrived late')
+    await expectReason(range('sum(load)', 39), 'new samples at the previous refresh')
     expect(await refresh(client, range('sum(load)', 39))).toBeGreaterThan(0)
 
     const short = range('sum(load)', 40, { startMs: at(38), stepMs: 1_000 })
