@@ -61,14 +61,14 @@ function App() {
     }
   }, [name])
 
-  // The server's command-line flags. Null while they load, and on a standalone Alertmanager ('' requests nothing)
+  // The server's command-line flags. Null while they load, and on a standalone Alertmanager
   const loadedFlags = useApiState<Flags>('api/v1/status/flags', { isEnabled: serves === 'prometheus' })
   const flags = loadedFlags.answer?.data ?? null
   // `caller` is the signed-in user. Without one, the account menu is not loaded
   const account = useLoadState(caller && 'account', () => import('./shell/account.tsx'))
   const Account = account.answer?.Account ?? null
 
-  // The page of changes shows a dragged range at once
+  // After a drag in a graph, offers a link to /changes. That page itself needs none: it shows the new range at once
   const dragged = useDraggedRange(name)
   const isOffered = dragged !== null && name !== 'changes'
   const offer = useLoadState(isOffered ? 'offer' : null, () => import('./changes/changes-offer.tsx')).answer

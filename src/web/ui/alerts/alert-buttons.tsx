@@ -1,4 +1,5 @@
-// The buttons that silence an alert and open its runbook. A wide list hides their texts, so they have labels too.
+// The buttons that silence an alert and open its runbook. Wide lists show only their icons, so each button also has a
+// `label` for its tooltip and for screen readers.
 import { BellOff, BookOpen } from 'lucide'
 import { useState } from 'preact/hooks'
 import { Button, LinkButton } from '../design/button.tsx'

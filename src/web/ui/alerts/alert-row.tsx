@@ -31,12 +31,12 @@ type Status = Readonly<{ state: string; fate: Fate | 'acknowledged'; labels: Lab
 const kindOf = ({ state, fate, labels }: Status): StateKind =>
   fate !== 'active' ? 'off' : state === 'pending' ? 'waiting' : levelOf(labels)
 
-/** The badge of a firing alert names its severity, which its colour shows too. */
+/** The state as a badge. For a firing alert with a well-known severity, the badge shows the severity instead. */
 function AlertState(status: Status) {
   const { state, fate, labels } = status
   const { severity = '' } = labels
   const icon = fate === 'active' ? undefined : fate === 'acknowledged' ? UserCheck : BellOff
-  // An acknowledged alert still needs work, and its row names who does it
+  // An acknowledged alert still needs work, so it keeps its state. The row says elsewhere who acknowledged it
   const word = fate === 'active' || fate === 'acknowledged' ? state : fate
   const isInBadge = word === 'firing' && severity !== 'none' && isUsualSeverity(severity)
   return (
@@ -61,9 +61,9 @@ type Props = Readonly<{
   /** When the alert entered its state. */
   sinceMs: number
   value?: string | undefined
-  /** Those that only some alerts have come first, so that the others are aligned at the right. */
+  /** Buttons. Put optional ones first, so that the buttons that every row has line up at the right edge. */
   actions: ComponentChildren
-  /** The row belongs to the row of several alerts above it. */
+  /** Whether this alert is listed under a row that summarizes several alerts. */
   isNested?: boolean
 }>
 

@@ -25,7 +25,7 @@ const kindOf = (decision: string) => kinds[decision] ?? ([capitalized(decision),
 
 const firingReasons = ['first notification', 'new alerts added', 'some alerts resolved', 'repeat interval elapsed']
 
-/** A notification that was sent shows what it reported. */
+/** The badge of a decision. For a sent notification, it also says whether the alerts were firing or resolved. */
 function badgeOf({ decision, why = '', alerts }: DecisionResponse): ReturnType<typeof kindOf> {
   if (decision !== 'sent') return kindOf(decision)
   if (why === 'all alerts resolved') return ['Notified: resolved', 'good']
@@ -38,7 +38,10 @@ export const wordOf = (decision: string): string => kindOf(decision)[0]
 
 const lastMsOf = ({ at, lastAt = at }: DecisionResponse): number => Date.parse(lastAt)
 
-/** By the times that the rows show, which for a repeated decision is its last. @param decisions the oldest first. */
+/**
+ * Sorts by the time that each row shows. For a repeated decision, that is the time of its last repetition.
+ * @param decisions the oldest first.
+ */
 export const newestFirst = (decisions: readonly DecisionResponse[]) =>
   decisions.toReversed().sort((a, b) => lastMsOf(b) - lastMsOf(a))
 

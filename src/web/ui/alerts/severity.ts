@@ -1,7 +1,7 @@
 // Ranks alerts by the usual names for severities.
 import type { LabelSet } from '../text.ts'
 
-/** Names from the worst to the least severity. Unknown names rank between warnings and lower severities. */
+/** Names of severities, the most severe first. Unknown names rank between the last of these and `harmless`. */
 const severities = [
   /^(critical|page|disaster|emergency|fatal)$/i,
   /^(error|high|major)$/i,
@@ -12,7 +12,7 @@ const harmless = /^(info|low|none|debug)$/i
 export const isUsualSeverity = (severity: string): boolean =>
   [...severities, harmless].some((pattern) => pattern.test(severity))
 
-/** 0 for the worst, 5 for the least. */
+/** A key for sorting: 0 critical, 1 error, 2 warning, 2.5 unknown or missing severity, 5 informational. */
 export function rankOf(labels: LabelSet): number {
   const severity = labels['severity'] ?? ''
   const known = severities.findIndex((pattern) => pattern.test(severity))

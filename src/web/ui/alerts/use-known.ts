@@ -1,4 +1,5 @@
-// Loads the alerts and silences of the Alertmanager inside the server.
+// Loads the alerts and silences of the Alertmanager inside the server. Pages use them, as `known`, to explain why an
+// alert is silenced, inhibited or acknowledged.
 import { useEffect, useMemo } from 'preact/hooks'
 import { acknowledgementOfAlert, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
@@ -20,7 +21,8 @@ export function useKnown(useLoaded = useApi, isWanted = true) {
     (): Known => ({ silences: silences.answer?.data ?? [], alerts: alertsOf(groups.answer?.data ?? []) }),
     [groups.answer, silences.answer],
   )
-  // Silences are polled less often than alerts, and only its silence shows that an alert is acknowledged
+  // Reloads the silences as soon as alerts refer to other ones. Silences are polled less often than alerts, and only
+  // the silence itself shows whether it is an acknowledgement
   const silenceIds = [...new Set(known.alerts.flatMap(({ status }) => status.silencedBy))].join()
   useEffect(() => void (silenceIds !== '' && silences.state === 'current' && silences.again()), [silenceIds])
   return {

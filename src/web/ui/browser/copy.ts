@@ -11,7 +11,8 @@ export async function copyText(text: string): Promise<boolean> {
     const field = document.createElement('textarea')
     field.value = text
     field.style.position = 'fixed'
-    // A focus outside of a popover would close it, and nothing outside of a dialog can be selected
+    // The field goes into the open dialog or popover, if there is one. Moving the focus out of a popover would close
+    // it, and text outside of a modal dialog cannot be selected
     ;(focused?.closest('dialog, [popover]') ?? document.body).append(field)
     field.select()
     // The only function that works without TLS

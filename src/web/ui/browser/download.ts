@@ -1,4 +1,4 @@
-// Gives the user a file that the page has made.
+// Makes the browser save a text as a file, and formats tables as CSV.
 
 export function download(text: string, type: string, name: string): void {
   const link = document.createElement('a')

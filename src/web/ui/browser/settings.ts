@@ -1,4 +1,5 @@
-// What users can switch on and off in the preferences. The pages ask while they draw, so a change counts at once.
+// The user's preferences, which are stored in the browser. Pages read them at each rendering, so a change needs no
+// reload.
 import { remember, remembered } from './remembered.ts'
 
 export type Setting = 'letters' | 'history' | 'completion' | 'linter' | 'warnings' | 'annotations'

@@ -1,6 +1,7 @@
 // Light or dark colours: as in the system, or as the user has chosen.
 import { remember, remembered } from './remembered.ts'
 
+/** '' follows the operating system. */
 export type Theme = '' | 'light' | 'dark'
 
 /** Grafana's parameter `theme` in the URL takes precedence over the preferences. */
@@ -31,7 +32,10 @@ export function onThemeChange(listener: () => void): () => void {
   }
 }
 
-/** A colour of the style sheet, for drawing on a canvas. The style sheet has the colours of both themes. */
+/**
+ * Resolves the CSS variable `--name` to a colour that a canvas accepts. The variable has the colours of both themes, so
+ * a temporary element is used to find the one that applies.
+ */
 export function colorNamed(name: string): string {
   const probe = document.createElement('i')
   probe.style.color = `var(--${name})`

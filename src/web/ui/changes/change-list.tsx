@@ -16,7 +16,7 @@ type Props = Readonly<{
   range: Range
   /** The job of the alert that the list is about. */
   aboutJob?: string | undefined
-  /** Further rows open on a click. */
+  /** The number of rows that are shown at first. A button shows the rest. */
   shownMax: number
   /** Called when the user drags over one of the graphs. */
   choose: (startMs: number, endMs: number) => void

@@ -51,7 +51,10 @@ function formatOf({ metric, quantity }: SeriesChange): (value: number) => string
   return (value) => (unit === '' ? shortNumber(value, 3) : withUnit(value, unit))
 }
 
-/** Steps shorter than the scrape interval have no value. They repeat the previous one, so the line is whole. */
+/**
+ * The points of the small graph. If the step is shorter than the scrape interval, some steps have no value. These
+ * repeat the previous value, so that the line is continuous. Gaps that are longer than usual stay gaps.
+ */
 function pointsOf({ values }: SeriesChange, timesMs: readonly number[]): Point[] {
   const filled = values.flatMap((value, step) => (value === null ? [] : step))
   const usualDistance = smallest(filled.slice(1).map((step, i) => step - filled[i]!))
@@ -62,7 +65,7 @@ function pointsOf({ values }: SeriesChange, timesMs: readonly number[]): Point[]
   })
 }
 
-/** Opens the series, or all of its group that have its name, on the query page. */
+/** A link to the query page for this series or, if the row is a group, for the group's series of the same metric. */
 function linkOf({ metric, group, quantity }: SeriesChange, { startMs, endMs, baselineMs }: Changes): string {
   const selector = (suffix = ''): string =>
     selectorText(equalMatchers({ ...(group?.labels ?? metric), __name__: `${metric['__name__'] ?? ''}${suffix}` }))

@@ -10,7 +10,7 @@ import { ChangeList } from './change-list.tsx'
 import styles from './changes.module.css'
 import { scopesOf } from './scopes.ts'
 
-/** A rule over a window of five minutes becomes pending up to that long after the change. */
+/** The range begins this long before the incident, because a rule with a window of 5 minutes reacts up to that late. */
 const beforeMs = 5 * 60_000
 const afterMs = 10 * 60_000
 

@@ -1,4 +1,5 @@
-// The sets of series in which changes are looked for around an alert, from the narrowest to all series.
+// The choices for which series "What changed" searches around an alert: those of its pod or machine, of its service or
+// job, of its namespace, or all series.
 import { machineOf } from '../../../../protocols/http/target-events.ts'
 import { equalMatchers, escapedRegex, selectorText } from '../alerts/matchers.ts'
 import type { LabelSet } from '../text.ts'

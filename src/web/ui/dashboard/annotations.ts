@@ -98,7 +98,10 @@ export function useAnnotations(
 const noAnnotations: readonly AnnotationMarks[] = []
 const none: readonly Mark[] = []
 
-/** The marks of one panel. Returns the same list as long as nothing changes. */
+/**
+ * The marks of the panel with this `id`. Returns the same list as long as nothing changes.
+ * @param happened the built-in marks (restarts, new versions and alerts), to which those of annotations are added.
+ */
 export const useMarksOfPanel = (
   all: readonly AnnotationMarks[],
   id: number,

@@ -31,7 +31,7 @@ export const palettes: Readonly<Record<Theme, readonly string[]>> = {
   dark: ['#5e9cff', '#ff9a45', '#4ecb85', '#b58af7', '#f778b4', '#3cc5d9', '#f0c941', '#a3cf45', '#ff766c', '#97a6cf'],
 }
 
-/** Share of black or white in a shade. */
+/** For each prefix of a colour's name, the share of black (negative) or white (positive) that is mixed into the hue. */
 const shades: Readonly<Record<string, number>> = { dark: -0.35, 'semi-dark': -0.18, light: 0.25, 'super-light': 0.5 }
 
 const mixed = (a: Rgb, b: Rgb, share: number): Rgb =>
@@ -65,19 +65,24 @@ function luminance(rgb: Rgb): number {
   return 0.2126 * red + 0.7152 * green + 0.0722 * blue
 }
 
+/** The contrast ratio as WCAG defines it, from 1 to 21. */
 export function contrast(a: Rgb, b: Rgb): number {
   const one = luminance(a)
   const other = luminance(b)
   return (Math.max(one, other) + 0.05) / (Math.min(one, other) + 0.05)
 }
 
+/** The background colour of each theme. */
 export const grounds = { light: [255, 255, 255], dark: [27, 26, 24] } as const satisfies Record<string, Rgb>
 export type Theme = keyof typeof grounds
 
 /** The contrast that colours need. Bars and arcs need little, because their value is written beside them. */
 export const ratios = { text: 4.5, largeText: 3, line: 3, area: 1.6 } as const
 
-/** @param ratio minimum contrast. Returns '' if the text is not a colour. */
+/**
+ * Darkens or lightens a colour until its contrast to the theme's background is at least `ratio`. Returns `#rrggbb`, or
+ * '' if the text is not a colour.
+ */
 export function visible(text: string, theme: Theme, ratio: number): string {
   const given = readColor(text, theme)
   if (given === null) return ''

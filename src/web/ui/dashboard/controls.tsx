@@ -32,7 +32,7 @@ export const DashboardMenu = (props: Omit<ActionsProps, 'close'>) => (
   </Dropdown>
 )
 
-/** Switches a kind of marks on or off. */
+/** A checkbox that shows or hides the marks of one annotation in all graphs. */
 export const MarksControl = ({
   name,
   isOn,

@@ -4,7 +4,7 @@ import { applyTheme } from '../browser/theme.ts'
 
 /**
  * `kiosk` hides the application's header and the dashboard's controls, `tv` only the header, and `solo` everything but
- * one panel.
+ * one panel. '' is the normal page.
  */
 export type DisplayMode = '' | 'tv' | 'kiosk' | 'solo'
 
@@ -15,7 +15,7 @@ function modeOf(parameters: URLSearchParams): DisplayMode {
   return kiosk === 'tv' ? 'tv' : 'kiosk'
 }
 
-/** @param leave is called for the key Escape in a kiosk. */
+/** @param leave is called when the user presses Escape in the mode `kiosk` or `tv`. */
 export function useDisplayMode(parameters: URLSearchParams, leave: () => void): DisplayMode {
   const mode = modeOf(parameters)
   useEffect(() => {

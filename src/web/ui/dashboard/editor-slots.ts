@@ -1,4 +1,5 @@
-// How the editor reaches into the dashboard that it shows. Without the editor, these do nothing.
+// The context through which the editor adds buttons to the rows of a dashboard, and receives the data of the selected
+// panel. Outside of the editor, there is no such context, and the component and hook below do nothing.
 import { createContext, type ComponentChildren } from 'preact'
 import { useContext, useEffect } from 'preact/hooks'
 import type { Item } from './fields.ts'

@@ -79,5 +79,5 @@ function selectedValues(label: string, expressions: string, marks: PageMarks): R
 }
 
 const none: PanelMarks = { marks: [], count: 0 }
-/** Returns the same list for the same marks, because a graph is redrawn when it gets another list. */
+/** Results of `marksFor` by a panel's expressions. A graph is redrawn for each new list, so lists must be reused. */
 const cache = new Map<string, Readonly<{ of: PageMarks; own: PanelMarks }>>()

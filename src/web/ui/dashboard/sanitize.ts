@@ -60,8 +60,8 @@ const dropped = [
 ]
 const elementsMax = 5_000
 /**
- * The browser reports these attributes as violations of the content security policy while parsing, before they are
- * removed.
+ * Event handlers and `style` attributes. They are stripped from the text first, because the browser would report them
+ * as violations of the content security policy while DOMPurify parses the HTML.
  */
 const reported = /\s(?:on\w+|style)\s*=\s*(?:"[^"]*"|'[^']*'|[^\s>]+)/gi
 

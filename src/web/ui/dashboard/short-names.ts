@@ -1,5 +1,5 @@
-// Names series by what distinguishes them. A series without a legend is named by all its labels, and cut to the width
-// of a number, all such names read `up{instanc…`.
+// Gives series short names that consist of only the label values that distinguish them. A series without a legend is
+// otherwise named by all its labels, and in a narrow cell all such names would read `up{instanc…`.
 import { seriesText, tellingLabels } from '../text.ts'
 import type { Field } from './frames.ts'
 
@@ -8,6 +8,7 @@ export function shortNamesOf(fields: readonly Field[]): ReadonlyMap<Field, strin
   const unnamed = fields.filter(({ kind, legend, labels }) => kind === 'number' && legend === seriesText(labels))
   const countBy = (names: readonly string[]): number =>
     new Set(unnamed.map(({ labels }) => JSON.stringify(names.map((name) => labels[name])))).size
+  // Adds each label that distinguishes more series, until all have different names
   const chosen: string[] = []
   let count = 1
   for (const name of tellingLabels(unnamed.map(({ labels }) => labels))) {
@@ -24,6 +25,6 @@ export function shortNamesOf(fields: readonly Field[]): ReadonlyMap<Field, strin
   )
 }
 
-/** A bare number would be taken for the value of the series. */
+/** A numeric label value is written as `name=value`, because alone it would be mistaken for the series' value. */
 const partOf = (name: string, value = ''): string[] =>
   value === '' ? [] : [Number.isNaN(Number(value)) ? value : `${name}=${value}`]

@@ -2,7 +2,7 @@
 // The formulas are those of Grafana, so a dashboard shows the same curves in both.
 import { durationMs, durationOf, oneUnit } from '../time/times.ts'
 
-/** Steps up to the first number are rounded to the second. */
+/** Pairs in ms: a step of at most `most` is rounded to `rounded`. */
 const rounds: readonly (readonly [most: number, rounded: number])[] = [
   [10, 1], [15, 10], [35, 20], [75, 50], [150, 100], [350, 200], [750, 500], [1500, 1000], [3500, 2000], [7500, 5000],
   [12500, 10000], [17500, 15000], [25000, 20000], [45000, 30000], [90000, 60000], [210000, 120000], [450000, 300000],
@@ -23,6 +23,7 @@ export type StepInput = Readonly<{
   /** Minimum intervals of the panel and of the query, as texts without variables; '' if there is none. */
   panelInterval: string
   queryInterval: string
+  /** Multiplies the step. */
   factor: number
   scrapeMs: number
 }>
@@ -39,7 +40,7 @@ export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor,
   return { stepMs, interval: oneUnit(stepMs), rateMs: Math.max(intervalMs + sampleMs, 4 * sampleMs) }
 }
 
-/** The values by the names that expressions use. */
+/** The values of the built-in variables, such as `$__interval` and `$__range`. */
 export function stepVariables(
   { stepMs, interval, rateMs }: Intervals,
   rangeMs: number,

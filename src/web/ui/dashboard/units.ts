@@ -17,7 +17,7 @@ function scaled(base: number, suffixes: readonly string[], inputIndex = 0): Form
 const largePrefixes = ['', 'k', 'M', 'G', 'T', 'P', 'E', 'Z', 'Y']
 const siPrefixes = ['f', 'p', 'n', 'µ', 'm', ...largePrefixes]
 
-/** @param prefix that of the input values, such as `k` for kilowatts. */
+/** Scales with SI prefixes. @param prefix the prefix that the input values have, such as `k` for kilowatts. */
 const si = (symbol: string, prefix = ''): Format =>
   scaled(
     1000,

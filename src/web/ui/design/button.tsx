@@ -30,7 +30,7 @@ function withStyle<P extends Readonly<{ class?: unknown; children?: ComponentChi
   }
 }
 
-/** Does not send the form around it, unless its type is `submit`. */
+/** Unlike a plain `button`, it submits the form around it only if its `type` is `submit`. */
 export const Button = (props: ComponentProps<'button'> & ButtonStyle) => <button type="button" {...withStyle(props)} />
 
 type LinkProps = Pick<

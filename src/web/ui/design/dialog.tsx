@@ -11,8 +11,8 @@ type Props = Readonly<{
   /** Called on Escape and by the button in the corner. It must end the rendering of the dialog. */
   close: () => void
   /**
-   * Without a heading and that button. A click beside such a dialog closes it, so it must hold no input that could be
-   * lost.
+   * Omits the heading and the close button. A click outside of such a dialog closes it, so it must hold no input that
+   * could be lost.
    */
   isBare?: boolean
   class?: string | undefined

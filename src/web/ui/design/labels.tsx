@@ -1,4 +1,4 @@
-// Labels as chips, and other text from outside that may be long.
+// Shows labels as chips, and shortens other text from users or targets, which may be of any length.
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
 import { countText, type LabelSet } from '../text.ts'
@@ -15,8 +15,8 @@ export const MetricName = ({ name }: { name: string }) =>
   ))
 
 /**
- * Shows a text from outside. Of a long text only the beginning is shown, with a button for the rest.
- * @param most number of characters at the beginning.
+ * Shows a text of any length. A long one is truncated, with a button that shows the rest.
+ * @param most the number of characters that a truncated text keeps.
  */
 export function Long({ text, most = 300 }: { text: string; most?: number }) {
   const [isOpen, setOpen] = useState(false)

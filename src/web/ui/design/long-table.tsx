@@ -6,10 +6,11 @@ import { classes } from './classes.ts'
 import { Icon } from './icon.tsx'
 import styles from './long-table.module.css'
 
+/** The number of extra rows that are rendered above and below the visible ones. */
 const around = 10
 /** On narrower screens, columns marked `isExtra` are hidden, and long texts are wrapped. */
 const narrowPx = 640
-/** A table with at most this many rows has rows of different heights. */
+/** A table with at most this many rows renders all of them, so they need not have the same height. */
 export const fewRows = 50
 
 export type Column<T> = Readonly<{

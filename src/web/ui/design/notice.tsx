@@ -12,7 +12,7 @@ const icons = { bad: TriangleAlert, warning: CircleAlert, good: CircleCheck, inf
 
 type Props = Readonly<{
   kind?: keyof typeof icons
-  /** It says that the server cannot be reached, which a page should say only once. */
+  /** Marks a notice that the server cannot be reached, so that a page can show only one such notice. */
   isOutage?: boolean
   /** The section of the manual that says what to do. */
   manual?: ManualTopic | undefined
@@ -34,8 +34,8 @@ export const Notice = ({ kind = 'warning', isOutage = false, manual, class: own,
 )
 
 /**
- * Shows an error, if there is one.
- * @param waits true while the first response is missing, which is shown if it takes long.
+ * Shows an error message, or nothing if `text` is ''.
+ * @param waits true until the first response has arrived. "Loading …" then appears after a delay.
  */
 export function Problem({ text, waits = false }: { text: string; waits?: boolean }) {
   if (text === '') return waits ? <p class="hint late">Loading …</p> : null

@@ -3,7 +3,7 @@ import { autoUpdate, computePosition, flip, offset, shift, size } from '@floatin
 
 const padding = 8
 
-/** Follows scrolling and changes of size until `signal` is aborted. Resolves when the popover has its first place. */
+/** Follows scrolling and changes of size until `signal` is aborted. Resolves once the popover is first positioned. */
 export async function keepBeside(
   popover: HTMLElement,
   anchor: HTMLElement,

@@ -26,8 +26,8 @@ export function Popover({ anchor, label, close, align = 'start', class: own, chi
     const beside = anchor.current!
     const open = new AbortController()
     element.showPopover()
-    // The library is no part of a page's first load. If it cannot be loaded, the popover stays in the middle of the
-    // window
+    // The positioning library is loaded on demand, to keep a page's first load small. If that fails, the popover stays
+    // in the middle of the window
     void import('./placement.ts')
       .then(({ keepBeside }) => keepBeside(element, beside, align, open.signal))
       .catch(() => {})

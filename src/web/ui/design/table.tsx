@@ -6,7 +6,7 @@ import { MetricName } from './labels.tsx'
 import styles from './table.module.css'
 
 type Props = Readonly<{
-  /** Titles; those of numbers begin with `#`. Without them, the table has no head. */
+  /** The column titles. A leading `#` marks a column of numbers. Without titles, the table has no head. */
   columns?: readonly string[]
   class?: string | undefined
   /** Rows. Cells with numbers have the class `number`. */

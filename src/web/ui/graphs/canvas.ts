@@ -1,5 +1,5 @@
-// What graphs and heat maps have in common: the zone and ticks of their times, zooming by a selection, a size that
-// follows the page, and cells.
+// Shared code for plots that uPlot draws: the time axis, zooming by dragging, resizing with the page, and drawing the
+// cells of heat maps.
 import uPlot from 'uplot'
 import { chosenZone, timeText } from '../text.ts'
 import { announceDrag } from './dragged-range.ts'
@@ -47,7 +47,7 @@ function timeTick(time: number, stepSeconds: number, isFirst: boolean): string {
   return isFirst || clock === '00:00:00' ? `${short}\n${day}` : short
 }
 
-/** Hooks for `setSelect`. Narrower selections are clicks. */
+/** uPlot's `setSelect` hooks, which zoom to the dragged range. A selection below 8 px counts as a click. */
 export const zoomBy = (zoom: (startMs: number, endMs: number) => void) => [
   (plot: uPlot): void => {
     const { left, width } = plot.select
@@ -59,7 +59,7 @@ export const zoomBy = (zoom: (startMs: number, endMs: number) => void) => [
   },
 ]
 
-/** Makes a graph follow the size of its place. @returns a function that ends both. */
+/** Resizes a plot whenever `box` changes its size. @returns a function that stops this, and destroys the plot. */
 export function fitted(plot: uPlot, box: HTMLElement, heightOf = (): number => plot.height): () => void {
   const watch = new ResizeObserver(() => {
     const width = box.clientWidth

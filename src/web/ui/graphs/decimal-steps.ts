@@ -1,5 +1,5 @@
-// The distances of ticks on an axis without a unit. They are apart from ticks.ts, which a page's first load has no room
-// for.
+// The possible distances between ticks on an axis without a unit. This is not part of ticks.ts, because that file is
+// loaded on demand, to keep a page's first load small.
 
 /** Parsed instead of multiplied, because uPlot skips a step that has a rounding error. */
 export const decimalSteps = Array.from({ length: 64 }, (_, i) =>

@@ -1,4 +1,5 @@
-// The range over which the user has last dragged in any graph. Besides zooming, it is used to ask what changed then.
+// Publishes the time range that the user has last selected by dragging in any graph, so that the page can offer to show
+// what changed in that range.
 import { useEffect, useState } from 'preact/hooks'
 
 export type DraggedRange = Readonly<{ startMs: number; endMs: number }>

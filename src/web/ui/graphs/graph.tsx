@@ -15,7 +15,7 @@ export type Line = Readonly<{
   column: readonly (number | string | null)[]
   /** Letter of the query that this line belongs to, if there are several. */
   letter: string
-  /** How much earlier the time of this line is, for comparisons; 0: the same time as the graph. */
+  /** For a line that compares with the past, how far back its data lies. 0 for ordinary lines. */
   agoMs: number
 }>
 type GraphProps = Readonly<{
@@ -26,6 +26,7 @@ type GraphProps = Readonly<{
   /** The start of the time axis, if it is before the first point. */
   axisStartMs?: number
   isStacked: boolean
+  /** The lower end of the value axis; null to derive it from the values. */
   lowest: number | null
   zoom: (startMs: number, endMs: number) => void
   /** Unit of the values, with Grafana's name. */
@@ -59,7 +60,7 @@ export function Graph({
   const [order, setOrder] = useState<'' | (typeof figures)[number][0]>('mean')
   /** The line whose name is under the pointer. */
   const [hovered, setHovered] = useState<number | null>(null)
-  /** The time under the pointer. */
+  /** The index of the time under the pointer. */
   const [at, setAt] = useState<number | null>(null)
   const data = useMemo(
     () => [timesOf(startMs, endMs, stepMs), ...lines.map(({ column }) => drawn(column))] as Columns,
@@ -201,8 +202,8 @@ const largestFirst = <F extends string, T extends Readonly<Record<F, number>>>(r
   rows.toSorted((a, b) => sortable(b[figure]) - sortable(a[figure]))
 
 /**
- * Lines for comparison have the colour of the line with the same labels.
- * @param order the indexes of the lines, as they get colours.
+ * A line that shows the past for comparison is dashed, and has the colour of the current line with the same labels.
+ * @param order the indexes of the lines, in the order in which colours are assigned.
  */
 function lineStylesOf(lines: readonly Line[], order: readonly number[]): LineStyle[] {
   const isCompared = lines.some(({ agoMs }) => agoMs > 0)

@@ -3,8 +3,9 @@ import type { WireHistogram, WireSeries } from '../../../../protocols/http/prome
 import { largest } from './extremes.ts'
 import { shortNumber } from '../text.ts'
 
-/** The buckets at one time. `share` is relative to the largest bucket of all times. */
+/** One bucket at one time: a cell of the heat map. */
 export type Field = Readonly<{ low: number; high: number; count: number }>
+/** The buckets at one time in ascending order, summed over all series. `total` is the sum of their counts. */
 export type Column = Readonly<{ ms: number; fields: readonly Field[]; total: number }>
 
 const numberOf = (text: string): number => Number(text.replace('Inf', 'Infinity'))

@@ -1,4 +1,4 @@
-// Draws lines over time with uPlot. Can also show a threshold, marked periods, and points that open something.
+// Draws lines over time with uPlot. Can also show a threshold, and shade the periods in which an alert was active.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest, smallest } from './extremes.ts'
@@ -74,9 +74,9 @@ export function Plot({
   useEffect(() => onThemeChange(() => setColorsOf((count) => count + 1)), [])
   const latest = useRef({ zoom, pointed, unit })
   latest.current = { zoom, pointed, unit }
-  /** Position of the pointer, because a new graph does not know it. */
+  /** The pointer's position, which is restored when new data replaces the plot. */
   const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
-  /** The time selected by keys, because several keys may be pressed before the page is updated. */
+  /** The index of the time at the cursor. A ref, because several keys may be pressed before the next rendering. */
   const reached = useRef<number | null>(null)
   useEffect(() => {
     const box = place.current
@@ -157,7 +157,7 @@ export function Plot({
     'aria-valuenow': at ?? last,
     'aria-valuetext': pointedText,
   } as const
-  // A cursor that keys have placed would otherwise stay for good
+  // Hides the cursor when the focus leaves. No pointer event would ever remove one that the arrow keys have placed
   const leave = (): void => void (place.current?.matches(':hover') || shown.current?.setCursor({ left: -10, top: -10 }))
   return (
     <div data-plot>
@@ -283,7 +283,7 @@ function drawShades(plot: uPlot, shades: readonly Shade[], colorsOf: Readonly<Re
     ctx.fillStyle = colorsOf[kind]
     ctx.globalAlpha = 0.13
     ctx.fillRect(left, bbox.top, Math.max(2, right - left), bbox.height)
-    // A short time is only a faint line, so firing also gets a solid mark
+    // The shade of a short period is hard to see, so a firing period (`bad`) also gets a solid strip at the top
     ctx.globalAlpha = 1
     if (kind === 'bad') ctx.fillRect(left, bbox.top, Math.max(3 * devicePixelRatio, right - left), 4 * devicePixelRatio)
   }

@@ -1,4 +1,5 @@
-// The time between two points of a graph, as addresses of Prometheus' query page have it.
+// The resolution of a graph, which decides the step of its query. Reads and writes the URL parameters that Prometheus'
+// query page uses for it.
 import { readDuration } from '../text.ts'
 
 /** How many points a graph has if their number is chosen, not the time between them. */
@@ -35,7 +36,7 @@ export function typedResolution(text: string): Readonly<Record<string, string | 
   return stepMs === null ? null : { ...none, res_type: 'custom', res_step: String(stepMs / 1000) }
 }
 
-/** What the field for the step shows. It is empty for what Prometheus chooses by itself. */
+/** The text in the input for the step. It is empty for the default density. */
 export const resolutionText = (resolution: Resolution): string =>
   'stepMs' in resolution ? `${resolution.stepMs / 1000}s` : resolution.density === 'medium' ? '' : resolution.density
 

@@ -2,6 +2,7 @@
 import { seriesText, type LabelSet } from '../text.ts'
 import styles from './graph-legend.module.css'
 
+/** `without` names labels to leave out, and `first` those to show before the others. */
 type Props = Readonly<{ labels: LabelSet; without: ReadonlySet<string>; first: readonly string[] }>
 
 /** Has the same text as `seriesText`. */

@@ -31,7 +31,7 @@ export function SmallGraph({ expr, reading, range }: { expr: string; reading: st
   const values = points.map(([, value]) => Number(value))
   const low = smallest(values)
   const high = largest(values)
-  // A constant lies in the middle, and zero at the lower edge
+  // With this margin, a constant line is drawn in the middle, or at the lower edge if it is zero
   const margin = (high - low) / 4 || Math.abs(low) || 1
   return (
     <figure ref={place} class={styles.graph}>

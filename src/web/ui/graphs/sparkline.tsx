@@ -19,7 +19,7 @@ type Props = Readonly<{
   /** The least value at the upper edge. */
   high?: number
   level?: StateKind | undefined
-  /** Within a link, where dragging would also click. */
+  /** Disables zooming, because within a link the end of a drag would also follow the link. */
   isInLink?: boolean
   class?: string | undefined
 }>
@@ -33,7 +33,7 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
   const top = Math.max(high, largest(values.filter((value) => value !== null)))
   const yOf = (value: number): number => height * (1 - (value - low) / (top - low || 1))
   const runs = runsOf(values, yOf)
-  /** The steps under the pointer, and where dragging began. */
+  /** `at` is the step under the pointer, and `from` the step at which dragging began. */
   const [at, setAt] = useState<number | null>(null)
   const [from, setFrom] = useState<number | null>(null)
   const stepAt = ({ currentTarget, clientX }: PointerEvent): number => {

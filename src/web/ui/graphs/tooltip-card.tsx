@@ -17,7 +17,7 @@ export function TooltipCard({ pointer, title, rows, notes = [] }: Props) {
     const { x, y } = tooltipPosition(pointer, card.current!.getBoundingClientRect(), { width, height })
     card.current!.style.translate = `${Math.round(x)}px ${Math.round(y)}px`
   })
-  // Outside of the graph, whose neighbours would cover it
+  // Rendered in the body, because within the graph, neighbouring elements would cover it
   return createPortal(
     <div ref={card} class={styles.tooltip} role="tooltip">
       <b>{title}</b>

@@ -6,7 +6,7 @@ import { colorOf, type LineStyle } from './line-colors.ts'
 import { TooltipCard } from './tooltip-card.tsx'
 import { columnFormat } from './values.ts'
 
-/** A position within `area`, the index of its time, and that of the line that is near it. */
+/** A position within `area`. `at` is the index of the time there, and `line` that of the nearest line, if any. */
 export type Pointer = Readonly<{ area: HTMLElement; leftPx: number; topPx: number; at: number; line: number | null }>
 
 type Props = Readonly<{

@@ -1,9 +1,9 @@
-// Derives the unit of an expression's values from the names of its metrics, which end with it by Prometheus'
-// conventions. Units have Grafana's names.
+// Derives the unit of an expression's values from the names of its metrics. By Prometheus' conventions, a name ends
+// with its unit, such as `_seconds`. Units are identified by Grafana's names.
 import { mayBeTimestamp } from '../../../../protocols/http/metric-types.ts'
 import type { QueryPart } from '../../../../protocols/http/query-parts.ts'
 
-/** `isRate`: the unit is per second. `''`: a number without a unit. */
+/** `of` is the unit's name, or '' for a plain number. `isRate`: the values are that unit per second. */
 type Unit = Readonly<{ of: string; isRate: boolean }>
 const none: Unit = { of: '', isRate: false }
 
@@ -39,6 +39,7 @@ function ofName(name: string, isObserved: boolean): Unit {
   return { of: words[plain.split('_').at(-1)!] ?? '', isRate: false }
 }
 
+/** Null for a literal, which has no effect on the unit of a sum or difference. */
 function unitOfPart({ name, text, type, parts }: QueryPart, { isObserved = false } = {}): Unit | null {
   if (type === 'string') return null
   if (parts.length === 0) {

@@ -6,7 +6,10 @@ import { durationTicks } from './ticks.ts'
 
 export { tickSteps } from './ticks.ts'
 
-/** Names such as `…_time_seconds` are used for durations, too. No duration has a billion seconds. */
+/**
+ * Whether a value is plausible as a Unix time. The metric's name does not settle that, because `…_time_seconds` is also
+ * used for durations. No duration has a billion seconds.
+ */
 const isTimestamp = (seconds: number): boolean => seconds >= 1e9 && seconds < 1e11
 
 export const valueInUnit = (value: number, unit: string): string =>

@@ -3,7 +3,7 @@ import { shortNumber, tickTexts } from '../text.ts'
 import { largest, smallest } from './extremes.ts'
 import type * as UnitTexts from './unit-texts.ts'
 
-/** Loaded after the first graph, because units are not known earlier either. */
+/** The code for formatting units. It is loaded on demand, while the server is asked for the first unit. */
 let units: typeof UnitTexts | null = null
 export async function loadUnits(): Promise<void> {
   units ??= await import('./unit-texts.ts')

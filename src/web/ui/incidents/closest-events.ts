@@ -4,7 +4,10 @@ import type { LabelSet } from '../text.ts'
 /** Deployments that were recorded with an incident have no labels. */
 type RankedEvent = Readonly<{ atMs: number; labels?: LabelSet }>
 
-/** From the closest to the farthest. The events that match none only share the machine or the namespace. */
+/**
+ * Labels that an event may share with the alert, the most specific first. An event that shares none of them is related
+ * only by its machine or namespace, and ranks last.
+ */
 const matchingLabels = ['pod', 'instance', 'service', 'job']
 
 /** @param events are related to the alert, and precede it. */

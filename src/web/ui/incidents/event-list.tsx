@@ -83,13 +83,13 @@ type Props = Readonly<{
   events: readonly ShownEvent[]
   /** Times of this day are shown without their date. Default: today. */
   dayMs?: number
-  /** Further events open on a click. */
+  /** The number of events that are shown at first. A button shows the rest. */
   shownMax?: number
-  /** Which events are shown until then. Default: the first. */
+  /** Which events are shown while the list is shortened. Default: the first. */
   keeps?: 'first' | 'last' | Readonly<{ nearestToMs: number }>
 }>
 
-/** The events keep their order. */
+/** Selects `count` events for the shortened list, in their original order. */
 function fewOf(events: readonly ShownEvent[], count: number, keeps: NonNullable<Props['keeps']>): ShownEvent[] {
   if (keeps === 'first') return events.slice(0, count)
   if (keeps === 'last') return events.slice(-count)
@@ -101,7 +101,7 @@ function fewOf(events: readonly ShownEvent[], count: number, keeps: NonNullable<
 export function EventList({ events, dayMs, shownMax = Infinity, keeps = 'first' }: Props) {
   const [isWhole, setWhole] = useState(false)
   if (events.length === 0) return null
-  // The button takes the room of one or two events
+  // Hiding only one or two events would save nothing, because the button takes as much room
   const isLong = events.length > shownMax + 2
   const few = fewOf(events, shownMax, keeps)
   return (

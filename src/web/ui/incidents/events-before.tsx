@@ -1,5 +1,5 @@
-// The related events before an incident. Of many, the closest come first, so that a deployment of the alert's target
-// is not lost among the restarts of its neighbours.
+// Lists the related events before an incident. If there are many, those whose labels match the alert best come first,
+// so that a deployment of the alert's target is not lost among the restarts of other targets.
 import type { LabelSet } from '../text.ts'
 import { closestFirst } from './closest-events.ts'
 import { EventList, type ShownEvent } from './event-list.tsx'
@@ -10,7 +10,7 @@ const closestMax = 3
 type Props = Readonly<{
   /** The oldest first. */
   events: readonly ShownEvent[]
-  /** Of the alert. */
+  /** The labels of the alert. */
   labels: LabelSet
   /** Times of this day are shown without their date. Default: today. */
   dayMs?: number

@@ -6,7 +6,7 @@ import styles from './incident-figures.module.css'
 
 export type Figure = readonly [title: string, value: ComponentChildren, note?: ComponentChildren]
 
-/** A time of a permanent record, with its date. */
+/** A time of day with its date below. Unlike "5 minutes ago", it stays true when the page is read later. */
 export const datedFigure = (title: string, ms: number): Figure => [
   title,
   timeText(ms).slice(11),

@@ -17,7 +17,7 @@ import styles from './incident-graph-card.module.css'
 import { rangeAround } from './ranges.ts'
 
 const lengthMsMin = 10_000
-/** A longer expression takes several lines, which say less at first sight than the summary and the graph. */
+/** A longer expression is folded away, because its many lines would distract from the summary and the graph. */
 const unfoldedLengthMax = 200
 /** A longer expression is cut, so that the graph stays in view. */
 const expressionLengthMax = 1_000
@@ -30,7 +30,8 @@ type Props = Readonly<{
   /** The incident, which is shown with the time around it unless the user has chosen a range. */
   around: Readonly<{ startMs: number; endMs: number | null }> | undefined
   /**
-   * On the page of an alert, the range comes along from other pages, and its parameters must differ from all labels.
+   * The page of an alert takes over the time range of the previous page. Its URL parameters are the alert's labels, so
+   * those of the range get the prefix `__`.
    */
   page: 'alert' | 'incident'
   now: number
@@ -41,7 +42,7 @@ type Props = Readonly<{
 export function GraphCard({ around, page, now, children, ...graph }: Props) {
   const Graph = useLater(async () => (await import('./incident-graph.tsx')).IncidentGraph)
   const Highlighted = useLater(async () => (await import('../parts/source-code.tsx')).Highlighted)
-  // If this followed the clock, the picker would offer to return to each earlier version
+  // The default range. It ignores changes of `now`, or the time picker would offer to go back to each earlier value
   const own = useMemo(() => rangeAround(around, now), [around?.startMs, around?.endMs])
   const [range, set] = useTimeRange(own, page === 'alert', page === 'alert' ? '__' : '')
   const resolved = resolveRange(range, now)

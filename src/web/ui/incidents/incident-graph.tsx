@@ -1,5 +1,5 @@
-// A graph of an alert's expression and the threshold it is compared with. The times when it was pending or firing are
-// from the record.
+// A graph of an alert's expression and the threshold it is compared with. The periods in which the alert was pending or
+// firing are shaded. They come from the recorded incidents.
 import { useMemo, useState } from 'preact/hooks'
 import { incidentStates, type IncidentList } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'

@@ -1,4 +1,4 @@
-// A list of incidents, each with its state, time, length and who knew about it.
+// A list of incidents, each with its state, time, duration, and who was notified or acknowledged it.
 import { BellOff, MailX, Send, UserCheck, type IconNode } from 'lucide'
 import { dataEndText } from '../../../../protocols/http/incident-text.ts'
 import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
@@ -85,7 +85,7 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
   )
 }
 
-/** The pending and the firing time of an incident. Incidents of the same time have their bars above each other. */
+/** Bars for the pending and the firing period of an incident. All rows share one time axis, so overlaps are visible. */
 function Track({
   incident: { startMs, firedMs, endMs, labels },
   range,

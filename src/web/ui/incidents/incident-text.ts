@@ -7,7 +7,7 @@ import { chosenZone, durationText, seriesText, timeText, type LabelSet } from '.
 
 export type Range = Readonly<{ startMs: number; endMs: number }>
 
-/** Relative, like all addresses of the application. */
+/** The path of the incidents API without its leading slash, so that it works behind any prefix. */
 export const incidentsApi = incidentsPath.slice(1)
 
 export const incidentLink = (id: string): string => `incident?${new URLSearchParams({ id }).toString()}`
@@ -23,10 +23,10 @@ export function exactClock(ms: number, dayMs = nowMs()): string {
   return text.slice(text.startsWith(timeText(dayMs).slice(0, 10)) ? 11 : 5)
 }
 
-/** In whole seconds, like the times between which it lies. */
+/** A duration, rounded to whole seconds like the start and end times that are shown beside it. */
 export const lengthText = (ms: number): string => (ms < 500 ? '0 s' : durationText(Math.round(ms / 1000) * 1000))
 
-/** How long it has fired or, if it never did, has been pending. */
+/** How long the incident has fired or, if it never did, has been pending. */
 export const lengthOf = ({ startMs, firedMs, endMs, endReason }: ListedIncident, now: number): string =>
   `${endReason === 'unknown' ? 'about ' : ''}${lengthText((endMs ?? now) - (firedMs ?? startMs))}`
 

@@ -1,4 +1,4 @@
-// Converts the address of the list of incidents to the filter of the API.
+// Converts the URL parameters of the page /incidents to a filter for the incidents API.
 import { incidentStates } from '../../../../protocols/http/incidents.ts'
 import { escapedRegex, matchersText, readMatchers } from '../alerts/matchers.ts'
 import { readDuration } from '../text.ts'
@@ -6,8 +6,8 @@ import type { ResolvedRange, TimeRange } from '../time/range.ts'
 import { timeOf } from '../time/times.ts'
 
 /**
- * Matchers, or a part of an alert's name or of its instance. Null if the text has an operator but is not a list of
- * matchers.
+ * Converts the search text to selectors. The text is a list of matchers, or else a part of an alert's name or instance.
+ * Null if it has an operator but is not a valid list of matchers.
  */
 export function selectorsOf(search: string): string[] | null {
   const text = search.trim()

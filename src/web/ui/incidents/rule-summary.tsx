@@ -10,7 +10,10 @@ import { countText, durationText } from '../text.ts'
 import { LongTable } from '../design/long-table.tsx'
 
 const short = `Under ${durationText(shortIncidentMs)}`
-/** Without a receiver that was notified, as with separate Alertmanagers, all incidents are counted. */
+/**
+ * The columns count incidents with a notification. If no notification was recorded, as with external Alertmanagers,
+ * `columnsOfIncidents` counts all incidents instead.
+ */
 const columnsOfPages = { incidents: 'Incidents', paged: 'Notified', pagedAtNight: 'At night', pagedShort: short }
 const columnsOfIncidents = { incidents: 'Incidents', atNight: 'At night', short }
 type Column = keyof typeof columnsOfPages | keyof typeof columnsOfIncidents
@@ -92,7 +95,10 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
   )
 }
 
-/** Backtests the rule as it is now, which is what the user would change. Null if this server has no such rule. */
+/**
+ * A link to a backtest of the rule's current definition, which is what the user would change. If several rules have
+ * this name, it leads to their list. Null if this server has no such rule.
+ */
 function backtestOf(name: string, groups: RulesData['groups'], time: Props['time']): string | null {
   const found = groups.flatMap((group) =>
     group.rules.flatMap((rule) => (rule.type === 'alerting' && rule.name === name ? [{ group, rule }] : [])),

@@ -4,6 +4,7 @@ import { useEffect, useRef } from 'preact/hooks'
 import { go, serves } from './address.ts'
 import { isOn } from '../browser/settings.ts'
 
+/** The page that each key opens when it is pressed after `g`. */
 const pages: Readonly<Record<string, string>> =
   serves === 'alertmanager'
     ? { n: 'notifications', s: 'silences' }

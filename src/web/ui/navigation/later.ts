@@ -1,11 +1,11 @@
-// Loads parts that only some pages need.
+// Hooks that load code on demand, so that it stays out of a page's first load. `load` wraps a dynamic `import()`.
 import { useRef } from 'preact/hooks'
 import { useLoad } from '../server/load.ts'
 
-/** Loads a part at once. Null until it is there. */
+/** Starts loading at the first rendering. Returns null until the code has arrived. */
 export const useLater = <T>(load: () => Promise<T>): T | null => useLaterIf(true, load)
 
-/** Loads a part when it is first wanted. Null until it is there. */
+/** Starts loading when `isWanted` is first true. Returns null until the code has arrived. */
 export function useLaterIf<T>(isWanted: boolean, load: () => Promise<T>): T | null {
   const wasWanted = useRef(false)
   wasWanted.current ||= isWanted

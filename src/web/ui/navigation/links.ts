@@ -2,12 +2,12 @@
 import { pages } from '../pages.ts'
 import { goTo } from './address.ts'
 
-/** A page that grows later than this has not been loading, but has new rows. */
+/** How long scrolling follows a page that grows. Later growth comes from new rows, not from the first load. */
 const loadingMsMax = 3_000
 
 /**
- * For clicks anywhere in the document. Leaves to the browser what is to be opened in another tab or window, or is not a
- * page.
+ * Handles all clicks in the document. The browser still handles links that open another tab or window, and those that
+ * do not lead to a page of this application.
  */
 export function followLink(event: MouseEvent): void {
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey || event.button !== 0)
@@ -16,8 +16,8 @@ export function followLink(event: MouseEvent): void {
   const link = anchor?.getAttribute('href') ?? ''
   if (anchor?.target !== '' || !Object.hasOwn(pages, link.split('?')[0]!)) return
   const isInNavigation = anchor.closest('body > header') !== null
-  // A page may keep state for the subject in its address, so a link to the same page loads it afresh, unless it is in
-  // the navigation
+  // A link to the current page reloads the application, because the page may hold state for the alert or dashboard that
+  // its old URL named. Links in the navigation are exempt
   const needsLoad = link.includes('#') || (anchor.pathname === location.pathname && !isInNavigation)
   // The manual keeps no such state, and scrolls to its anchors itself
   if (needsLoad && !link.startsWith('manual?')) return
@@ -25,12 +25,13 @@ export function followLink(event: MouseEvent): void {
   history.replaceState({ ...history.state, scrollY }, '')
   goTo(link)
   scrollTo(0, 0)
-  // The link disappears with its page, and would take the focus along
+  // The focused link is removed with the old page, so the focus would be lost
   if (!isInNavigation) document.querySelector('main')?.focus({ preventScroll: true })
 }
 
 /**
- * For `popstate`. The browser's own attempt comes too early: the page is empty until its data has been loaded again.
+ * Restores the scroll position after `popstate`. The browser's own attempt comes too early: the page is empty until its
+ * data has been loaded again.
  */
 export function restoreScrolling(): void {
   const { scrollY: top = 0, ...state } = (history.state ?? {}) as Readonly<{ scrollY?: number }>
@@ -39,7 +40,7 @@ export function restoreScrolling(): void {
   scrollWhileLoading(() => scrollTo(0, top))
 }
 
-/** A ref for an element that a link may name after `#`. The browser looks for it before it has been loaded. */
+/** A ref callback that scrolls to the element if the URL names it after `#`. The browser looks for it too early. */
 export function scrollIfLinked(element: HTMLElement | null): void {
   if (element !== null && location.hash === `#${element.id}`)
     scrollWhileLoading(() => element.scrollIntoView({ block: 'center' }))

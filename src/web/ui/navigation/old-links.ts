@@ -13,10 +13,10 @@ export function newAddress(hash: string, serves: Serves): string | null {
   if (found === null || !hash.startsWith('#/')) return null
   const [page = '', ...rest] = found[1]!.split('/').filter((part) => part !== '')
   const parameters = new URLSearchParams(found[2] ?? '')
-  // An Alertmanager knows only the address of an alert's query,
-  // so it makes links to an alert's page by adding this part (storyLink in text.ts)
+  // An Alertmanager knows only the URL of an alert's query. So it links to the alert's page by appending `#/alert?…` to
+  // that URL: see `storyLink` in text.ts
   if (serves === 'prometheus' && page === 'alert') return withParameters(page, parameters)
-  // This server is a Prometheus, which knows the addresses of the Alertmanagers
+  // Any other link is meant for an Alertmanager. A Prometheus lists its Alertmanagers, each with that link
   if (serves === 'prometheus') return `alertmanager-discovery?${new URLSearchParams({ link: hash }).toString()}`
   if (page === 'status') return 'status'
   if (page === 'settings') return 'notifications?preferences=1'

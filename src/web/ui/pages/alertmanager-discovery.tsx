@@ -28,10 +28,11 @@ export default function AlertmanagersPage() {
   const troubles = (
     useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 }).answer?.data ?? []
   ).filter((one) => one.alertmanagers !== '')
+  /** The fragment of a link that was meant for an Alertmanager, such as `#/silences`; '' if there is none. */
   const link = useAddress().parameters.get('link') ?? ''
   const isHere = showsAlertmanager(flags)
   useEffect(() => {
-    // the server also has these pages for the embedded Alertmanager
+    // This server shows the silences and notifications of its embedded Alertmanager itself, so such links redirect
     const address = isHere ? newAddress(link, 'alertmanager') : null
     if (address !== null && /^(silences|notifications)/.test(address)) goTo(address, { replace: true })
   }, [isHere, link])

@@ -14,7 +14,7 @@ import { LaterEmpty } from '../dashboard/later.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { resolveRange } from '../time/range.ts'
 
-/** An unchanged dashboard costs a response with status 304. */
+/** Polling is cheap, because the server responds with 304 while the dashboard is unchanged. */
 const pollEveryMs = 10_000
 
 export default function DashboardPage() {
@@ -54,7 +54,10 @@ export default function DashboardPage() {
 
 type OpenedProps = Readonly<{ dashboard: DashboardData; parameters: URLSearchParams; reload: () => void }>
 
-/** The dashboard after loading. Links from an alert contain its labels, which set the variables with the same names. */
+/**
+ * The dashboard after loading. A link from an alert has the alert's labels as parameters `label-…`. These are first
+ * converted to values of the dashboard's variables.
+ */
 function Opened({ dashboard, parameters, reload }: OpenedProps) {
   const labels = Object.fromEntries(
     [...parameters].flatMap(([name, value]) => (name.startsWith('label-') ? [[name.slice(6), value]] : [])),
@@ -69,7 +72,7 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
     )
     const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
     const own = new AbortController()
-    // If this request fails, so does that for the variable's options, which shows the error
+    // A failure is ignored here. The later request for the variable's options would fail too, and show the error
     const labelValues = (label: string, selector: string): Promise<readonly string[]> =>
       callApi<readonly string[]>(`api/v1/label/${label}/values`, { ...range, 'match[]': selector }, own.signal).then(
         ({ data }) => data,

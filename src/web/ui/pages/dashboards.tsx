@@ -23,7 +23,7 @@ import styles from './dashboards/dashboard-list.module.css'
 
 const tagsMax = 12
 const isOfJob = ({ uid }: ListedDashboard): boolean => uid.startsWith('job:')
-// The `up` of a probed site only says that the blackbox exporter responds
+// A failed probe also counts as down. For a probed site, `up` only says that the blackbox exporter responds
 const healthQuery = combined({
   all: 'count by (job) (up)',
   down: 'count by (job) (up == 0 or up and on (job, instance) probe_success == 0)',
@@ -31,7 +31,7 @@ const healthQuery = combined({
 
 type Health = Readonly<{ all: number; down: number }>
 
-/** The targets of each job, by the uid of its dashboard. */
+/** For each job, the number of its targets and of those that are down, by the uid of its dashboard. */
 function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
   const { answer } = useApi<Readonly<{ result: readonly WireSeries[] }>>('api/v1/query', {
     parameters: { query: healthQuery },

@@ -40,6 +40,7 @@ function readRange(parameters: URLSearchParams): TimeRange | null {
   return rangeOfLength(read('last'), endMs) ?? rangeOfLength('24h', endMs)
 }
 
+/** The API parameters that restrict a query to the series of a tenant. */
 const restrictionTo = (tenant: string) =>
   tenant === '' || !caller?.scopeLabel ? {} : { extra_label: `${caller.scopeLabel}=${tenant}` }
 
@@ -55,6 +56,7 @@ export default function DraftPage() {
   const ownSearch = useRef('')
   if (form.current.search !== search)
     form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
+  /** Writes a rule and a time range to the URL. Unless `replace` is set, a relative range is also resolved again. */
   const show = (next: URLSearchParams, time: TimeRange | null, replace = false): void => {
     for (const name of savedParameters)
       if (parameters.has(name) && !next.has(name)) next.set(name, parameters.get(name)!)
@@ -75,7 +77,7 @@ export default function DraftPage() {
     const fields = document.forms.namedItem('draft')
     if (replace || !isEdited || fields?.checkValidity() !== true)
       return show(new URLSearchParams(parameters), time, replace)
-    // The form calls `submit` before this returns
+    // The form has edits, which are submitted together with the new range. `requestSubmit` calls `submit` synchronously
     chosenTime.current = time
     fields.requestSubmit()
     chosenTime.current = null
@@ -164,11 +166,12 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   const firings = useMemo(() => (found === undefined ? [] : (views?.firingsOf(found) ?? [])), [found, views])
   const query = comparison?.text ?? rule.expr
   const unit = useUnit(isParsed ? [query] : [])
-  // The form divides the expression only when it appears
+  // The form splits the expression into query and threshold only once, when it mounts. So it waits for the parser
   const hasForm = useRef(false)
   hasForm.current ||= isEmpty || isParsed || parts.problem !== ''
   if (!hasForm.current) return <Problem text="" waits />
-  // Not part of the backtest's result, because such a label often exceeds its limits
+  // Warns of a label that contains the alert's value. This is checked here, because such a label often makes the
+  // backtest exceed its limits and return no result
   const labelWarning = valueLabelWarning(rule.labels)
   const status = !isCondition
     ? 'Enter a threshold, and press Backtest.'
@@ -207,7 +210,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
           )}
         </section>
       )}
-      {/* The position is that in a file which the user has not written */}
+      {/* Removes the position from errors: it refers to the generated rule file, which the user has not written */}
       {isCondition && (
         <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />
       )}

@@ -44,7 +44,7 @@ export default function ExplorePage() {
   const filters = equalMatchers({ ...(job !== '' && { job }), ...(label !== '' && value !== '' && { [label]: value }) })
   const names = useApi<readonly string[]>('api/v1/label/__name__/values', { parameters: matching(filters) })
   const metadata = useApi<Metadata>('api/v1/metadata', { parameters: { limit_per_metric: '1' } })
-  // the display of a metric depends on its type
+  // Also waits for the metadata, because a metric's type decides how it is drawn
   const isKnown = names.answer !== null && metadata.state !== 'loading'
   const metrics = useMemo(
     () => (isKnown ? inListOrder(metricsOf(names.answer.data, metadata.answer?.data ?? {})) : []),
@@ -198,7 +198,10 @@ function LabelFilters() {
   )
 }
 
-/** The name becomes part of a path, so it must need no escaping. Buckets and quantiles are only parts of a metric. */
+/**
+ * Whether users can filter by this label. Its name becomes part of a URL path, so it must need no escaping. `job` has
+ * its own control, and `le` and `quantile` would select only a part of a histogram or summary.
+ */
 const isOffered = (label: string): boolean =>
   /^[a-zA-Z_]\w*$/.test(label) && !['__name__', 'job', 'le', 'quantile'].includes(label)
 

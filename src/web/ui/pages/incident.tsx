@@ -31,7 +31,7 @@ import { Card, DetailsLayout, SummaryCard } from './alerts/alert-details.tsx'
 import { alertValue } from './alerts/alert-rows.ts'
 import { ScrapeError } from './alerts/alert-where.tsx'
 
-/** The notification of a resolution follows it by up to a `group_interval`. */
+/** Polling continues this long after an incident ends: its last notification may come a `group_interval` later. */
 const settledAfterMs = 60 * 60_000
 const parent = { link: 'incidents', name: 'All incidents' }
 
@@ -57,7 +57,7 @@ export default function IncidentPage() {
 
 function Details({ incident, reload }: { incident: Incident; reload: () => void }) {
   const { labels, addedLabels, annotations, state, source, generatorUrl, startMs, endMs } = incident
-  // A change of the state needs a new time too, or the graph would end before it
+  // The clock advances in steps, and may lag behind the newest event. The graph must not end before that event
   const now = Math.max(useNow(15_000), incident.timeline.at(-1)?.atMs ?? 0)
   const rule = useRule(incident)
   const unit = useUnit(rule === null ? [] : [rule.expr])
@@ -123,7 +123,10 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
   )
 }
 
-/** An incident from samples has no rule of its own, so it gets the present one if only one has its name. */
+/**
+ * The rule that was recorded with the incident. An incident that was rebuilt from old samples has none, so it gets the
+ * current rule of the same name, if there is exactly one.
+ */
 function useRule({ rule, source, labels }: Incident): Readonly<{ expr: string; forMs: number }> | null {
   const wanted = { type: 'alert', exclude_alerts: 'true', 'rule_name[]': labels['alertname'] ?? '' }
   const groups =

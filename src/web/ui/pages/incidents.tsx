@@ -39,7 +39,7 @@ const stateNames = { firing: 'Firing', pending: 'Pending', resolved: 'Resolved',
 /** '' removes a parameter. */
 type Changes = Readonly<Record<string, string | readonly string[]>>
 
-/** Any change leads to the first page of the list, unless it names another. */
+/** The URL parameters with these changes. The list returns to its first page, unless `changes` sets `after`. */
 function changed(changes: Changes): URLSearchParams {
   const { parameters } = readAddress()
   for (const [name, values] of Object.entries({ after: '', ...changes })) {
@@ -147,6 +147,7 @@ export default function IncidentsPage() {
   )
 }
 
+/** Requests `path` below the incidents API with the list's filter. Requests nothing if `selectors` is null. */
 function useIncidents<T>(
   path: string,
   { startMs, endMs, range, selectors, receiver, states, isUndelivered }: ListFilter,

@@ -23,7 +23,7 @@ const states = {
   unselected: { name: 'Not selected', shape: 'off' },
 } as const
 
-/** A used resource without any targets has a state of its own here. */
+/** The server's state, except that a used resource whose scrape pools have no targets is `idle`. */
 const shownState = ({ state, scrapePools, targets }: Resource): keyof typeof states =>
   state === 'used' && scrapePools.length > 0 && targets === 0 ? 'idle' : state
 

@@ -44,7 +44,7 @@ export default function NotificationsPage() {
   const [view, setView] = useParameter('view', 'now')
   const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), { everyMs: 10_000 })
   const silences = loaded.answer?.data ?? []
-  // The groups contain the alerts too
+  // Only the history needs this request. The view of the groups gets its alerts with the groups
   const alerts =
     useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { everyMs: 10_000, isEnabled: view === 'history' })
       .answer?.data ?? []
@@ -75,7 +75,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
   const [filter, setFilter] = useParameter('filter')
   const [receiver, setReceiver] = useParameter('receiver')
   const { page, parameters } = useAddress()
-  // the server evaluates filters with matchers, the browser searches words
+  // The server evaluates a filter that consists of matchers. Any other text is searched for here
   const matchers = /[=~]/.test(filter) ? readMatchers(filter) : null
   const flags = useFlags()
   const takes = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
@@ -86,7 +86,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
   const flushes =
     useApi<readonly NextFlush[]>(alertmanagerPath('api/promhive/groups'), { everyMs: 10_000 }).answer?.data ?? []
   const flushesByKey = Map.groupBy(flushes, (flush) => keyOf(flush.receiver, flush.labels))
-  // Tenants may give their receivers the same name.
+  // Receivers of different tenants may have the same name, so the owner's labels must match the group's alerts too
   const flushOf = ({ receiver: { name }, labels, alerts: [first] }: (typeof groups)[number]): NextFlush | undefined =>
     flushesByKey
       .get(keyOf(name, labels))
@@ -96,7 +96,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
     everyMs: 10_000,
   }).answer?.data
   const lost = useMemo(() => lostMessages(history), [history])
-  // set only in links to Alertmanager's own pages
+  // `customGrouping` and `group` come only from links in the format of Alertmanager's own UI
   const [by, setBy] = useParameter('customGrouping')
   const names = (parameters.get('group') ?? '').split(',').filter((one) => one !== '')
   const groups = useMemo(
@@ -111,6 +111,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
     return all
   }, [alerts])
   const [groupsShown, setGroupsShown] = useState(50)
+  /** An alert's fate is `active`, or the reason why it is suppressed. By default, only active alerts are shown. */
   const isShown = (fate: Fate): boolean => (parameters.get(fate) ?? String(fate === 'active')) === 'true'
   const toggle = (fate: Fate): void => {
     const next = new URLSearchParams(parameters)

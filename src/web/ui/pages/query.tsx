@@ -11,7 +11,7 @@ import { PageHeader } from '../design/page-header.tsx'
 import { CopyButton } from '../parts/copy-button.tsx'
 import { nowMs } from '../server/clock.ts'
 
-/** Whether the server redirected here from a URL of Prometheus 2, which notifications contain. */
+/** The expression, if the server redirected here from a URL of Prometheus 2, which notifications contain. Else null. */
 const linkedExpr = performance
   .getEntriesByType('navigation')
   .some((entry) => (entry as PerformanceNavigationTiming).redirectCount > 0)
@@ -43,7 +43,7 @@ export default function QueryPage() {
     // The empty panel of a new page is not in the URL yet
     if (numbers.size === 0 && panel > 0) next.set('g0.expr', '')
     write(next, panel, values)
-    // Panels without a range would take the one that was just chosen for this panel
+    // Pins other panels without a range to the default. They would otherwise adopt the range just chosen for this one
     if ('range_input' in values && !replace)
       for (const other of panels)
         if (rangeIn(next, other) === null) write(next, other, rangeValues(defaultRange, nowMs()))

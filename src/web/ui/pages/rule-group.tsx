@@ -28,7 +28,7 @@ import { useChange } from './rules/use-change.ts'
 import { YamlInput } from './rules/yaml-input.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 
-/** A text, and the saved version that it began from; '' for none. */
+/** The YAML of a group, and the saved version on which it is based. `version` is '' if the group is not saved. */
 type Source = Readonly<{ text: string; version: string }>
 
 const example = `name: availability

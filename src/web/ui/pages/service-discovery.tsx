@@ -21,6 +21,7 @@ const smallPoolMax = 10
 
 export default function DiscoveryPage() {
   const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', { everyMs: 30_000 })
+  // Only the counts are needed. The filter names a pool that should not exist, so that no targets are listed
   const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>('api/v1/targets', {
     parameters: { state: 'dropped', scrapePool: '-' },
     everyMs: 30_000,

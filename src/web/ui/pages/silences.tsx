@@ -229,7 +229,7 @@ type FormProps = Readonly<{
 }>
 
 function FormDialog({ silence, template, parameters, done }: FormProps) {
-  // An expired silence is only the template for a new one, which the empty id stands for
+  // An expired silence cannot be edited. With an empty id, the form creates a new silence from its fields
   const edited =
     silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
   const isWindow = edited !== null && parseOccurrenceId(edited.id) !== null

@@ -28,7 +28,7 @@ export default function TargetsPage() {
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
   const flags = useFlags()
-  // The scrape of a dead site succeeds, because the blackbox exporter responds
+  // Sites are loaded separately: the target of a dead site is still up, because the blackbox exporter responds
   const sites = useSites(flags?.['agent'] === 'false')
   const deadSites = sites.all.filter(({ state }) => state === 'down')
   const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', {
@@ -39,7 +39,7 @@ export default function TargetsPage() {
   const [shownPools, morePools] = useFirst(pools, 50, 200)
   const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
   const isFiltered = pool !== '' || search !== '' || health.length > 0
-  // The overview also counts the targets of agents, which have only their series here
+  // `count(up)`, as on the overview page, includes targets that agents scrape. This server has only their series
   const hasTotal = flags?.['agent'] === 'false' && !isFiltered
   const total = useApi<SeriesData>('api/v1/query', {
     parameters: { query: 'count(up)' },
@@ -162,5 +162,5 @@ const Reasons = ({ all, down, choose }: ReasonsProps) => (
   </section>
 )
 
-/** The common words of all these errors, as a filter. */
+/** Turns the reason of a group of errors into a search text, by removing the `…` that stand for variable parts. */
 const plainWords = (reason: string): string => reason.replaceAll('…', ' ').replace(/\s+/g, ' ').trim()

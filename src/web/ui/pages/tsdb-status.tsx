@@ -1,5 +1,5 @@
-// /tsdb-status. Its view Disk has the space and how long it lasts. Its view Series has what has grown and what has the
-// most series, in all series or in those of a job, a metric or a label.
+// /tsdb-status, with two views. "Disk" shows the disk space and how long it will last. "Series" shows what has grown
+// and what has the most series, either overall or within one job, metric or label.
 import { ChevronRight } from 'lucide'
 import { Fragment } from 'preact'
 import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'

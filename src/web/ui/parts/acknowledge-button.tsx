@@ -16,7 +16,7 @@ import { Problem } from '../design/notice.tsx'
 
 type Props = Pick<ButtonStyle, 'kind' | 'isSmall'> &
   Readonly<{
-    /** As the Alertmanager has it, with external labels. */
+    /** The Alertmanager's version of the alert, whose labels include the external labels. */
     alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>
     isAcknowledged: boolean
     /** Called after a change, so that the page loads its data again. */

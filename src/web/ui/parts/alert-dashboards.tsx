@@ -1,4 +1,5 @@
-// Links to dashboards about the subject of an alert, with its labels and the time before it began.
+// Links from an alert to the dashboards that use its metrics. Each link passes on the alert's labels, and a time range
+// that starts shortly before the alert.
 import { LayoutDashboard } from 'lucide'
 import { useMemo } from 'preact/hooks'
 import type { DashboardList } from '../../../../protocols/http/dashboards/dashboards.ts'
@@ -16,7 +17,7 @@ type Tree = Readonly<{
 
 const shownMax = 6
 const beforeMs = 30 * 60_000
-/** Metrics that identify a machine, a site, and a server like this one. */
+/** Metrics that reveal the kind of a target: a node exporter, a probed site, or a Prometheus-compatible server. */
 const markers = 'node_boot_time_seconds|probe_http_status_code|prometheus_tsdb_head_series'
 
 /** Names of the metrics in a syntax tree of /api/v1/parse_query. */

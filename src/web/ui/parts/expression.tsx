@@ -13,7 +13,7 @@ type Props = Readonly<{
   set: (text: string) => void
   run: () => void
   cancel: () => void
-  /** True once the first answer is there. The editor is loaded only then. */
+  /** The editor's code is loaded once this is true. The query page uses it to let the first result load first. */
   wantsEditor: boolean
   label: string
 }>

@@ -42,7 +42,7 @@ export function FoldCard({ title, aside, figures, actions, opens, children }: Pr
 /** A line of text or buttons below the rows of a card. */
 export const CardNote = ({ children }: { children: ComponentChildren }) => <div class={styles.note}>{children}</div>
 
-/** The first items of a long list, and a button for further ones; null if all are shown. */
+/** Returns the first items of a long list, and a button that shows `step` more. The button is null if none are left. */
 export function useFirst<T>(all: readonly T[], first: number, step: number): [readonly T[], ComponentChildren] {
   const [count, setCount] = useState(first)
   const more = Math.min(step, all.length - count)

@@ -1,5 +1,5 @@
-// Shows that data of the components inside is loading, missing or outdated. The style sheet dims what follows a mark of
-// outdated data.
+// Shows a notice above its children while their data is loading, missing or outdated. The hooks of server/load.ts
+// report these states. If data is outdated, the style sheet dims the elements after the notice.
 import type { ComponentChildren } from 'preact'
 import { useCallback, useState } from 'preact/hooks'
 import { smallest } from '../graphs/extremes.ts'
@@ -11,7 +11,7 @@ import { classes } from '../design/classes.ts'
 import { Notice } from '../design/notice.tsx'
 import styles from './load-boundary.module.css'
 
-/** `of` is data that was loaded further up. */
+/** `of` adds the states of requests made outside the boundary, for example by the parent with `useApiState`. */
 type Props = Readonly<{ of?: readonly Loaded<unknown>[]; children?: ComponentChildren }>
 
 export function LoadBoundary({ of = [], children }: Props) {
@@ -36,7 +36,7 @@ function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
   const failed = all.filter(({ problem }) => problem !== '')
   const times = all.flatMap((one) => (one.state === 'outdated' ? [one.atMs] : []))
   const outdated = times.length > 0 ? styles.outdated : undefined
-  // Requests report the same gap with slightly different times
+  // Warnings are deduplicated without their timestamps, which differ slightly between requests for the same gap
   const warnings = new Map(all.flatMap(({ gaps }) => gaps.map((text) => [text.replace(/\S+\dZ/g, ''), text])))
   const title = outdated ? `Outdated: data of ${clockText(smallest(times))}.` : 'Data is missing.'
   return (

@@ -1,4 +1,5 @@
-// Sends orders to an actor: to do its work now, e.g. scrape a target, or to pause.
+// A hook and a button that send an order: a POST request that tells the server to do something now, such as scraping a
+// target, or to pause it.
 import { RefreshCw } from 'lucide'
 import { useState } from 'preact/hooks'
 import { messageOf } from '../server/api.ts'

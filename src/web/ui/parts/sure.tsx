@@ -1,11 +1,11 @@
-// Asks before something is deleted for good.
+// A confirmation dialog for actions that cannot be undone.
 import type { ComponentChildren } from 'preact'
 import { Button } from '../design/button.tsx'
 import { Dialog, DialogActions } from '../design/dialog.tsx'
 
 type Props = Readonly<{
   children: ComponentChildren
-  /** The button that does it. */
+  /** The label of the confirming button, and the title of the dialog. */
   action: string
   act: () => void
   close: () => void

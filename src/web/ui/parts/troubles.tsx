@@ -1,4 +1,4 @@
-// Sections of service discovery that fail.
+// Shows an error notice for each service discovery configuration that is failing.
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import type { DiscoveryTroublesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Notice } from '../design/notice.tsx'

@@ -1,4 +1,5 @@
-// Stands for a section that is left out when it is empty, as long as that is not certain.
+// The placeholder for a section that is hidden when it has no rows. It shows the title with the loading or error state
+// until a reliable answer confirms that the section is empty.
 import { isReliable, type Loaded } from '../server/load.ts'
 import { useOutage } from '../server/outage.ts'
 import { Section } from './load-boundary.tsx'

@@ -104,8 +104,8 @@ export function errorMessageOf(parsed: unknown): string {
 }
 
 /**
- * Loads the page again, which the server redirects to the login. Not right after a load, because nodes that disagree
- * about the session would cause a loop.
+ * Reloads the page, so that the server redirects to the login. Does nothing right after a page load, because nodes that
+ * disagree about the session would otherwise cause a reload loop.
  */
 function signInAgain(): void {
   if (performance.now() > reloadAfterMs) location.reload()

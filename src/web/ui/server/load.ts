@@ -7,7 +7,10 @@ import { callApi, formOf, type ApiResponse, type Parameters, gapsIn } from './ap
 import { Loader, type Load, type LoadState } from './loader.ts'
 import { whileVisible } from './clock.ts'
 
-/** `gaps` are the server's warnings that the answer is incomplete. */
+/**
+ * The state of a request. `isWanted` is false while the request is disabled or paused. `gaps` are the server's warnings
+ * that the answer is incomplete. `again` repeats the request at once.
+ */
 export type Loaded<T> = LoadState<T> & Readonly<{ isWanted: boolean; gaps: readonly string[]; again: () => void }>
 export type LoadedApi<T> = Loaded<ApiResponse<T>>
 
@@ -21,6 +24,7 @@ type Options = Readonly<{
   everyMs?: number
   /** Refreshes when this changes, for requests that follow the clock. */
   tick?: string
+  /** While true, a pending request is cancelled and nothing is refreshed. The last answer stays. */
   isPaused?: boolean
 }>
 
@@ -78,7 +82,7 @@ export function useApiState<T>(path: string, options: ApiOptions = {}): LoadedAp
 /** Adds a state to the nearest boundary, and returns a function that removes it. */
 export const LoadReports = createContext<((loaded: Loaded<unknown>) => () => void) | null>(null)
 
-/** Whether good news may be concluded from the answer. */
+/** Whether the answer is current and complete. Only then may a page conclude, for example, that nothing is firing. */
 export const isReliable = ({ state, gaps }: Loaded<unknown>): boolean => state === 'current' && gaps.length === 0
 
 function useReported<T>(loaded: Loaded<T>): Loaded<T> {

@@ -17,7 +17,7 @@ export type Load<T> = (signal: AbortSignal) => Promise<T>
 /** A server that hangs, or whose network drops packets, causes no error. It is reported after this time. */
 const lateMs = 10_000
 export const late = 'The server is slow to respond.'
-/** An answer is marked while it is refreshed if it is older than this, as after a time in a hidden tab. */
+/** An answer whose refresh is overdue by this much, as in a hidden tab, is marked as outdated during the refresh. */
 const oldMs = 65_000
 /** A little more than the default query timeout. */
 const pendingMsMax = 130_000
@@ -33,7 +33,7 @@ export class Loader<T> {
   #wantedTick = ''
   #sentTick: string | null = null
 
-  /** @param previous its answer is shown as outdated until the first new one arrives. */
+  /** @param previous the state of the loader that this one replaces. Its answer shows as outdated until a new one. */
   constructor(load: Load<T>, previous: LoadState<T> | null, onChange: () => void) {
     this.load = load
     this.#onChange = onChange
@@ -43,15 +43,15 @@ export class Loader<T> {
         : { state: 'loading', answer: null, problem: '' }
   }
 
-  /** Refreshes, unless it has already done so for this tick. */
+  /** Refreshes once for each new value of `tick`. If a request is pending, the refresh follows when it has ended. */
   advance(tick: string): void {
     this.#wantedTick = tick
     if (tick !== this.#sentTick) this.refresh()
   }
 
   /**
-   * Leaves a pending request alone until its connection seems dead, because a slow response would otherwise never
-   * arrive.
+   * Sends the request again, unless one is pending. A pending request is replaced only after so long that its
+   * connection seems dead, because a slow response would otherwise never arrive.
    */
   refresh({ isPoll = false } = {}): void {
     const limitMs = isPoll ? Math.max(2 * lateMs, 4 * this.everyMs) : pendingMsMax
@@ -76,7 +76,7 @@ export class Loader<T> {
     this.#pendingSinceMs = Date.now()
     this.#sentTick = this.#wantedTick
     if (this.value.state === 'current' && nowMs() - this.value.atMs > this.everyMs + oldMs) this.#fail('')
-    // A single long request, such as a backtest, is just loading
+    // The first load of data that is not polled, such as a backtest, may take long without being reported as late
     const timer = after(lateMs, () => (this.everyMs > 0 || this.value.state !== 'loading') && this.#fail(late))
     try {
       const answer = await this.load(signal).finally(() => clearTimeout(timer))

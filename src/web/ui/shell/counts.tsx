@@ -78,11 +78,11 @@ const marks: readonly Mark[] = [
 export const useCounts = (): LoadedApi<AlertCounts> =>
   useApiState('api/promhive/alert_counts', { everyMs: 10_000, isEnabled: serves === 'prometheus' })
 
-type Props = Readonly<{ /** A page. */ of: string; counts: LoadedApi<AlertCounts> }>
+type Props = Readonly<{ /** The page whose counts are shown. */ of: string; counts: LoadedApi<AlertCounts> }>
 
 export function Counts({ of, counts: loaded }: Props) {
   const own = marks.filter(({ page }) => page === of)
-  // A navigation without numbers would say that all is well
+  // Unknown counts get a mark of their own, because a navigation without numbers would suggest that all is well
   const unknown = (
     <span
       class={classes(styles.count, loaded.problem === '' && 'late')}

@@ -13,13 +13,13 @@ import styles from './notices.module.css'
 type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[]; manual?: ManualTopic }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
 
-/** Written out, so that the first load of every page does not include all topics. */
+/** A literal, because importing `manualTopics` would add all topics to the bundle that every page loads first. */
 const reloadFailed: ManualTopic = 'runbook-server#a-reload-has-failed'
 
 export function Notices({ path }: Readonly<{ path: string }>) {
   const loaded = useApiState<readonly ServerNotice[]>(path, { everyMs: 5_000 })
   const { answer, problem: cause } = loaded
-  // This request takes the server no time
+  // The server answers this request instantly, so a late response means that it is unreachable
   const problem = cause === late ? unreachable : cause
   const notices = answer?.data.filter(({ active }) => active) ?? []
   const isStarting = notices.some(({ text }) => text.includes('is starting'))

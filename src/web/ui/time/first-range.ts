@@ -12,8 +12,8 @@ const shorterMinutes = [5, 15, 30]
 const stepSeconds = 300
 
 /**
- * The last hour, or a shorter range if it has all scrapes of that hour. It grows with the samples.
- * @param usual the page's default. Any other than the last hour is returned as it is.
+ * Shortens a default of one hour to 5, 15 or 30 minutes while all scrapes of the last hour fit into that time.
+ * @param usual the page's default. Any range other than the last hour is returned unchanged.
  * @param mayShorten false if a user has chosen the default, as in the file of a dashboard.
  */
 export function useFirstRange(usual: TimeRange, mayShorten = true): TimeRange {

@@ -1,4 +1,4 @@
-// Takes the place of the time picker where only the end of the range matters.
+// A picker for a single point in time. It replaces the time picker where only the end of the range matters.
 import { ChevronDown, Clock } from 'lucide'
 import { Icon } from '../design/icon.tsx'
 import { Dropdown } from '../design/popover.tsx'

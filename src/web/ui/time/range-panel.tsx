@@ -66,7 +66,7 @@ function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
     : startMs >= endMs
       ? 'The start must be before the end.'
       : ''
-  // The picker may be inside the form of a query, and forms cannot be nested
+  // The fields are not a <form> with a submit handler, because the picker may be inside the form of a query
   const apply = (): void => (problem === '' ? set({ from: from!, to: to! }) : setTried(true))
   const field = (label: string, name: 'from' | 'to', ms: number | null) => (
     <label>

@@ -1,4 +1,5 @@
-// The time range of a page. The range that the user has chosen last goes along to other pages in the same tab.
+// The time range of a page. The range that the user chose last is "carried": it is kept in the session storage, and
+// other pages in the same tab open with it.
 import { useEffect, useRef } from 'preact/hooks'
 import { go, isFromHistory, readAddress, useAddress } from '../navigation/address.ts'
 import { readDuration } from '../text.ts'
@@ -39,12 +40,12 @@ export function movedRange(range: TimeRange, startBy: number, endBy: number, now
   const fromMs = startMs + startBy * (endMs - startMs)
   const toMs = endMs + endBy * (endMs - startMs)
   const lengthMs = toMs - fromMs
-  // The clock advances between a step back and a step forward
+  // An end within 5% of the length from now counts as now, as the clock advances between a step back and one forward
   if (toMs < nowMs - lengthMs / 20 || endMs > nowMs) return rangeBetween(fromMs, toMs)
   return lastRange(lengthMs < 600_000 ? lengthMs : Math.round(lengthMs / 60_000) * 60_000)
 }
 
-/** An end that cannot be read is now, and such a start is six hours earlier. */
+/** Converts a range to timestamps. An invalid end means now, and an invalid start means six hours before the end. */
 export function resolveRange({ from, to }: TimeRange, nowMs: number): ResolvedRange {
   const endMs = timeOf(to, nowMs, 'end') ?? nowMs
   const startMs = timeOf(from, nowMs, 'start') ?? endMs - 6 * 3_600_000
@@ -116,7 +117,7 @@ export function useCarriedRange(
   const hasArrived = useRef(false)
   useEffect(() => {
     if (carried !== null) write(carried, true)
-    // A range that the back button has undone must not go along. That of a link was not chosen by the user
+    // After Back or Forward, carry the restored range instead of the undone one. A range from a link is not carried
     else if (isBackAtDefault || (own !== null && hasArrived.current && isFromHistory())) carryRange(own)
     hasArrived.current = true
   }, [own?.from, own?.to, carried === null])

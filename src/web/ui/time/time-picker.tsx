@@ -22,8 +22,8 @@ export function TimePicker({ range, set, isDefault = false }: RangeProps & Reado
   const move = (startBy: number, endBy: number): void => set(movedRange(range, startBy, endBy, nowMs()))
   const group = useRef<HTMLSpanElement>(null)
   const wasFocused = group.current?.contains(document.activeElement) === true
-  // Back disappears at the first range, and Later is disabled at the present. The keyboard must not lose its position
-  // then
+  // The focused button may be lost: "Back" disappears at the first range, and "Later" is disabled at the present. The
+  // focus then moves to the picker's dropdown button, so that keyboard users keep their position
   useLayoutEffect(() => {
     if (wasFocused && group.current!.querySelector(':focus:enabled') === null)
       group.current!.querySelector<HTMLElement>('[aria-expanded]')!.focus()
@@ -57,7 +57,8 @@ export function TimePicker({ range, set, isDefault = false }: RangeProps & Reado
 }
 
 /**
- * The range before the present one. Returning to it, also by the browser's back button, uncovers the range before that.
+ * Returns the previously shown range. Visited ranges form a stack: returning to the previous range, also with the
+ * browser's back button, pops the current one.
  */
 function usePrevious(range: TimeRange, isDefault: boolean): TimeRange | undefined {
   const visited = useRef<TimeRange[]>([]).current

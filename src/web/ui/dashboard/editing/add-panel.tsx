@@ -1,4 +1,5 @@
-// The dialog of the query page that adds its expressions to a dashboard, as one panel, and saves that.
+// The dialog "Add to dashboard" of the query page. It adds the page's expressions as one panel to an existing or new
+// dashboard, and saves that dashboard.
 import { useState } from 'preact/hooks'
 import type { DashboardEdit } from '../../../../../protocols/http/dashboards/edits.ts'
 import type { DashboardList } from '../../../../../protocols/http/dashboards/dashboards.ts'
@@ -32,12 +33,13 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
     title: exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, 80),
     type: 'timeseries',
   })
+  /** The chosen dashboard; '' for a new one. */
   const uid = editable.find((one) => one.uid === chosen)?.uid ?? ''
   const unit = useUnit(exprs)
   const [savedUid, setSavedUid] = useState('')
   const add = async (): Promise<void> => {
-    // Grafana has no unit for seconds since 1970, and the axis of a heat map has the unit of its buckets, which the
-    // server finds
+    // No unit is set in two cases: Grafana has none for seconds since 1970 (`time`), and for a heat map the server
+    // derives the unit from the buckets
     const edit = {
       kind: 'add',
       title: title.trim(),

@@ -43,7 +43,7 @@ export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashbo
   )
 }
 
-/** The dashboard keeps its uid if it can, because links from other dashboards use it. */
+/** An imported dashboard keeps its uid, unless that is invalid or taken, because other dashboards link to it by uid. */
 export function ImportDashboard({ close }: Closable) {
   const [{ text, tenant }, change, discard] = useForm('import', { text: '', tenant: firstTenant('edit') })
   const [isTaken, setTaken] = useState(false)

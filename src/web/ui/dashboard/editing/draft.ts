@@ -8,11 +8,11 @@ import { drafted, messageOf, sourceOf } from './requests.ts'
 const typingPauseMs = 300
 const undoStepsMax = 50
 
-/** Edits after which a path may name another panel, or a number another row. */
+/** Whether an edit may renumber panels or rows. Later edits address a panel by its JSON path, and a row by number. */
 const changesPaths = (edit: DashboardEdit): boolean =>
   ['duplicate', 'remove', 'move', 'moveRow', 'removeRow'].includes(edit.kind) ||
   (edit.kind === 'add' && edit.into !== undefined)
-/** Equal for edits that set the same value. */
+/** A key that is equal for edits of the same setting, so that a newer edit can replace an unsent one. */
 const targetOf = (edit: DashboardEdit): string =>
   JSON.stringify(
     Object.entries(edit).map(([key, value]) => (['kind', 'path', 'index', 'name', 'row'].includes(key) ? value : key)),
@@ -23,16 +23,22 @@ export class Draft {
   data: DraftData | null = null
   /** The saved version that the edits began with. */
   base = ''
+  /** The error message of the last request; '' if it succeeded. */
   problem = ''
   readonly #uid: string
   readonly #onChange: () => void
   readonly #undoSteps: string[] = []
+  /** Edits that have not been sent yet. */
   #typed: DashboardEdit[] = []
+  /** The text of the latest call of `replace`. */
   #replacement = ''
   #timer = 0
+  /** The end of the queue of requests. Resolves with whether the last one succeeded. */
   #last: Promise<boolean> = Promise.resolve(true)
+  /** The number of requests in that queue. */
   #running = 0
   #isEnded = false
+  /** True while an edit that renumbers panels or rows is pending. New edits are ignored meanwhile. */
   #arePathsChanging = false
 
   constructor(uid: string, onChange: () => void) {
@@ -114,7 +120,7 @@ export class Draft {
     })
   }
 
-  /** Resolves when all edits are in the text; with false if one of those that were pending has failed. */
+  /** Sends all edits and waits for the pending requests. Resolves with false if the last of them fails. */
   async settled(): Promise<boolean> {
     this.#flush()
     return this.#running === 0 || this.#last

@@ -81,7 +81,7 @@ type NumberProps = FieldProps<number | null> &
     countMax?: number
   }>
 
-/** Passes on only valid numbers, and says why it has not. */
+/** Calls `set` only for valid numbers, and shows an error for other text. */
 export function NumberInput({ value, set, countMax, ...others }: NumberProps) {
   /** The text that was not a valid number; '' if there is none. */
   const [refused, setRefused] = useState('')

@@ -1,4 +1,5 @@
-// The editor's requests. All of them throw ApiFailure; that of a conflict has the kind `conflict`.
+// The HTTP requests of the dashboard editor. They throw ApiFailure, whose kind is `conflict` if somebody else has
+// changed the dashboard.
 import type { DashboardEdit, DraftData } from '../../../../../protocols/http/dashboards/edits.ts'
 import { ApiFailure, formOf, type Parameters } from '../../server/api.ts'
 import { exchange } from '../../server/changes.ts'
@@ -8,7 +9,11 @@ const url = (name: string, parameters: Parameters): string =>
   `api/promhive/dashboard/${name}?${formOf(parameters).toString()}`
 const json = { 'Content-Type': 'application/json' }
 
-/** @param text '' for a new dashboard. @param path of the panel that the response describes. */
+/**
+ * Has the server apply edits to a dashboard's JSON text, without saving it.
+ * @param text '' for a new dashboard.
+ * @param path the JSON path of the panel that the response should describe.
+ */
 export async function drafted(text: string, edits: readonly DashboardEdit[] = [], path = ''): Promise<DraftData> {
   const response = await exchange('POST', url('draft', {}), JSON.stringify({ text, edits, path }), json)
   return (JSON.parse(response) as Readonly<{ data: DraftData }>).data
@@ -20,7 +25,7 @@ export const earlierSource = (uid: string, version: string): Promise<string> =>
 
 /**
  * @param replaced the version that was edited; null for a new dashboard.
- * @param resolves also replaces versions of other nodes that are in conflict with that one.
+ * @param resolves also overwrites conflicting versions that other nodes of a hive have saved.
  */
 export async function save(
   uid: string,
@@ -40,7 +45,7 @@ export async function remove(uid: string, version: string): Promise<void> {
 
 /**
  * Saves a text as a new dashboard, and returns its uid, which is made from the title.
- * @param tenant '' for that of the caller, or none.
+ * @param tenant the owner. With '', it is the caller's tenant, if the caller has one.
  */
 export async function saveAsNew(
   tenant: string,

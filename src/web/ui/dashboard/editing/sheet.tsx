@@ -1,4 +1,5 @@
-// The sheet beside the dashboard, or below it on a phone, and the parts that structure its settings.
+// A sheet is the editor's pane with settings: beside the dashboard, or below it on a phone. This file has its frame,
+// and the groups and cards that structure its content.
 import { X } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -42,12 +43,12 @@ export function Sheet({ label, tabs, close }: Props) {
   )
 }
 
-/** By title, so that the same groups are open for the next panel. */
+/** Whether each group is open, by its title. Shared by all sheets, so that the next panel has the same groups open. */
 const opened = new Map<string, boolean>()
 
 type GroupProps = Readonly<{
   title: string
-  /** Its present settings, in a few words. */ summary?: string
+  /** The group's current settings, in a few words. */ summary?: string
   isOpenAtFirst?: boolean
   /** In a large window, the group lies below the dashboard, where it has more room. */
   isWide?: boolean

@@ -1,8 +1,8 @@
-// The titles of rows, and those that new things have so that nothing has to be typed.
+// The default titles of new dashboards and panels, and the titles of rows.
 import type { Section } from '../arrange.ts'
 
 export const newDashboardTitle = 'New dashboard'
-/** The query builder replaces these two. */
+/** The query builder replaces this title and `textPanelTitle` with one that describes the query. */
 export const newPanelTitle = 'New panel'
 export const textPanelTitle = 'Notes'
 

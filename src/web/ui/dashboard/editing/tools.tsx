@@ -7,12 +7,12 @@ import { Button } from '../../design/button.tsx'
 import type { Placed, Section } from '../arrange.ts'
 import styles from './editing-tools.module.css'
 
-/** As in the style sheet. A line includes its gap. */
+/** The height of one line of the grid, including the gap below it. Must match the style sheet, as must `gapPx`. */
 const linePx = 38
 const gapPx = 8
-/** In narrower windows, the sheet covers the lower half. */
+/** In narrower windows, the pane with the settings covers the lower half instead of being beside the dashboard. */
 const sheetBesidePx = 960
-/** Such panels have no room for buttons beside their title. */
+/** Panels of at most this many columns have no room for buttons beside their title. */
 const smallColumnsMax = 5
 
 type Grip = 'Move' | 'Resize'
@@ -25,7 +25,8 @@ function changed([x, y, width, height]: Place, grip: Grip, right: number, down: 
 }
 
 /**
- * The lines to the top of the next panel above or below, with which the panel then changes places; 0 if there is none.
+ * The distance in grid lines to the top of the nearest panel above (`direction` -1) or below (1); 0 if there is none.
+ * Moving a panel by this distance swaps the two.
  */
 function linesToNeighbour({ place: [x, y, width] }: Placed, { panels }: Section, direction: number): number {
   const distances = panels.flatMap(({ place }) =>
@@ -39,7 +40,7 @@ type Props = Readonly<{
   section: Section
   isSelected: boolean
   edit: () => void
-  /** @param row the index of another section, from whose top the line then counts. */
+  /** @param row the index of another section to move the panel into. `place` is then relative to that section. */
   move: (place: Place, row?: number) => void
 }>
 
@@ -77,7 +78,10 @@ const arrows: Readonly<Record<string, readonly [right: number, down: number]>> =
 
 /** Where the drag began on the page, and where the pointer is now in the window. */
 type Drag = Readonly<{ pageX: number; pageY: number; clientX: number; clientY: number; columnPx: number }>
-/** `outline` counts its line from the panel's present row, and `place` from `row` if there is one. */
+/**
+ * Where a dragged panel would land. `row` is set if that is another row, and `place` is then relative to that row.
+ * `outline` is the preview, which is always relative to the panel's current row.
+ */
 type Drop = Readonly<{ place: Place; outline: Place; row?: Readonly<{ index: number; title: string }> }>
 
 /** A moved panel goes to the row under the pointer. */

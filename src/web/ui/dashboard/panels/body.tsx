@@ -56,7 +56,7 @@ export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
 }
 
 /**
- * Whether the panel shows a text of its own, such as `DOWN`, for an empty result. A failed query is no such result.
+ * Whether the panel maps an empty result to a text of its own, such as `DOWN`. False if a query has failed.
  * An uncoloured `N/A` does not count: it was Grafana's default, and says less than the reason why there is no data.
  */
 export const mapsNoData = ({ kind, field }: PanelData, { problems }: PanelAnswer): boolean =>

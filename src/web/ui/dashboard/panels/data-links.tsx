@@ -1,4 +1,5 @@
-// Data links: links of a file that belong to a series or a cell, and may contain its name, labels and value.
+// Data links are links that a dashboard defines for a series or a table cell. Their URLs may contain its name, labels
+// and value.
 import type { ComponentChildren } from 'preact'
 import type { LinkData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../../design/button.tsx'
@@ -8,6 +9,7 @@ import type { Cell } from '../reduce.ts'
 import { readable, type Scope } from '../variables/variables.ts'
 import styles from './panel-frame.module.css'
 
+/** The links of a clicked value, and the data that is filled into their URLs. */
 export type LinkChoice = Readonly<{ links: readonly LinkData[]; row: Row }>
 /** `time` is `from=…&to=…`. `choose` opens a list of links, below `anchor` or the panel's title. */
 export type Linking = Readonly<{

@@ -6,7 +6,8 @@ import { readColor } from '../colors.ts'
 import type { PageColors } from '../theme-colors.ts'
 
 /**
- * Returns the colour for a share from 0 to 1. Without a scheme, or until it is loaded, one colour differs in opacity.
+ * Returns a function that maps a share from 0 to 1 to a colour. Without a scheme, or until the scheme's code has been
+ * loaded, it uses one colour with varying opacity.
  */
 export function useHeatScale(
   { scheme, fill = '', isReversed = false }: HeatColors,

@@ -15,7 +15,7 @@ type Heat = Readonly<{
 /** One series of the result. */
 type Bucket = Readonly<{
   kind: 'classic' | 'native' | 'other'
-  /** The upper bound. Other series than buckets may have one as their name, or else it is NaN. */
+  /** The upper bound. For a series that is not a bucket, it is parsed from the name; NaN if that fails. */
   edge: number
   /** False for infinity, and if the number is only the beginning of a name such as `2xx`. */
   isNumeric: boolean

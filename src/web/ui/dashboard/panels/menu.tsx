@@ -27,7 +27,7 @@ type MenuProps = Readonly<{
   close: () => void
 }>
 
-/** Further queries are reached through the query page. */
+/** Limits the items "Draft an alert". For further queries, users can go through the query page. */
 const draftsMax = 4
 
 export function PanelMenu({ title, answer, panel, linking, shown, link, maximize, close }: MenuProps) {
@@ -74,7 +74,7 @@ export function PanelMenu({ title, answer, panel, linking, shown, link, maximize
 
 type LinksProps = Readonly<{ linking: Linking; close: () => void }>
 
-/** Links that lead neither to a dashboard nor to a web address are named, too. */
+/** A link that leads neither to a dashboard nor to a web address is listed as text, and cannot be opened. */
 function LinkList({
   links,
   row,

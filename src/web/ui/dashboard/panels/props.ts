@@ -8,13 +8,18 @@ import type { Scope } from '../variables/variables.ts'
 
 export type PanelProps = Readonly<{
   panel: PanelData
+  /** The results of the panel's queries. */
   answer: PanelAnswer
+  /** The panel's time range. */
   shown: Shown
+  /** The values of the dashboard's variables. */
   scope: Scope
   zoom: (startMs: number, endMs: number) => void
+  /** Events to draw in a graph, such as restarts and alerts. */
   marks: readonly Mark[]
   /** `from=…&to=…`, for links. */
   time: string
+  /** Opens the data links of a value. */
   linking: Linking
   widthPx: number
 }>

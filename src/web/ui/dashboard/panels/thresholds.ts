@@ -31,7 +31,7 @@ export function drawThresholds(plot: uPlot, lines: readonly Line[], colors: Page
     }
     if (thresholdsStyle === 'area' || from < min || from > max) continue
     ctx.globalAlpha = 1
-    // A transparent step ends the area below it
+    // A transparent step has no colour, so its line gets the colour of the step below
     ctx.strokeStyle = color || steps[i - 1]?.color || colors.bad
     ctx.beginPath()
     ctx.moveTo(bbox.left, bottom)

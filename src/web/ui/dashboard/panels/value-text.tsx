@@ -1,4 +1,4 @@
-// A large value, whose unit is smaller than its number.
+// Shows the large value of a stat or gauge panel, with its unit in a smaller font.
 
 const unitScale = 0.6
 
@@ -8,7 +8,7 @@ const partsOf = (text: string): readonly [number: string, unit: string] => {
   return [number, unit]
 }
 
-/** In characters of the number's size. */
+/** The width of the text in full-size characters. Those of the unit count less, because they are smaller. */
 export function lengthOf(text: string): number {
   const [number, unit] = partsOf(text)
   return number.length + unit.length * unitScale

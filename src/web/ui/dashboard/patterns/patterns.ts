@@ -10,6 +10,7 @@ const betweenSlashes = /^\/(.*)\/([a-z]*)$/s
 const compiled = new Map<string, RegExp | null>()
 /** Results by pattern and text. */
 const outcomes = new Map<string, Outcome>()
+/** Jobs that wait for the next call of `settlePatterns`, by the same keys. */
 const wanted = new Map<string, Job>()
 const nothing: Outcome = { finds: [], replaced: null }
 
@@ -54,7 +55,7 @@ export const findsOf = (pattern: string, text: string): Finds => run(pattern, te
 export const replacedBy = (pattern: string, text: string, replacement: string): string =>
   run(pattern, text, replacement).replaced ?? text
 
-/** Waits for patterns that are running in the worker. @returns whether there were any. */
+/** Runs the postponed patterns in the worker, and stores their results. @returns whether there were any. */
 export async function settlePatterns(): Promise<boolean> {
   if (wanted.size === 0) return false
   const jobs = [...wanted]
@@ -68,7 +69,11 @@ export async function settlePatterns(): Promise<boolean> {
 /** Number of steps that a browser can take without a noticeable delay, even a thousand times. */
 const stepsMax = 100_000
 
-/** An open group of a pattern. The numbers count the repetitions in a row from the start of the pattern. */
+/**
+ * A group whose closing parenthesis `isQuick` has not reached yet. `isBusy`: it contains a quantifier or an
+ * alternative. The numbers count repetitions from the start of the pattern: up to the group (`repeatsBefore`), and up
+ * to the end of its slowest alternative so far (`repeatsMax`).
+ */
 type Group = { isBusy: boolean; repeatsBefore: number; repeatsMax: number }
 
 /**
@@ -77,6 +82,7 @@ type Group = { isBusy: boolean; repeatsBefore: number; repeatsMax: number }
  * @param isAnchored true if the pattern is only tried at the start of the text.
  */
 export function isQuick(source: string, length: number, { isAnchored = false } = {}): boolean {
+  // Keeps only the structure: escapes and character classes become one letter, and special groups become plain ones
   const bare = source
     .replace(/\\./gs, 'x')
     .replace(/\[[^\]]*\]/g, 'x')

@@ -1,5 +1,5 @@
-// Runs regular expressions in a worker, which can be stopped. This file is both the code of the worker and that which
-// starts it.
+// Runs regular expressions in a worker, which can be stopped. The page imports this file for `runAll`, and the worker
+// loads the same file to run the block at its end.
 import { outcomeOf, type Job, type Outcome } from './outcome.ts'
 
 const timeoutMs = 1_000

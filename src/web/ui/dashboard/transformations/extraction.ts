@@ -27,7 +27,7 @@ function partsOf(source: Cell, { format, regExp }: Options): readonly (readonly 
       if (typeof value === 'object' && value !== null)
         return Object.entries(value).map(([name, one]) => [name, cellOf(one)])
     } catch {
-      // it is no JSON
+      // The text is not JSON
     }
   }
 

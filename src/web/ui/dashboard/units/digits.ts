@@ -6,7 +6,7 @@ export type Format = (value: number, decimals: number | undefined) => string
 export const digits: Format = (value, decimals) => {
   const places = Math.max(0, Math.min(20, decimals ?? 2 - Math.floor(Math.log10(Math.abs(value)))))
   const rounded = Math.round(value * 10 ** places) / 10 ** places
-  // From here on, JavaScript would print an exponent anyway, but with all digits
+  // From 1e21 on, JavaScript prints an exponent anyway, but would keep all digits
   if (Math.abs(value) >= 1e21) return value.toExponential(2)
   return decimals === undefined ? String(rounded) : rounded.toFixed(places)
 }

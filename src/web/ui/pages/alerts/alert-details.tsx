@@ -12,8 +12,8 @@ import styles from './alert-details.module.css'
 type LayoutProps = Readonly<{ children: ComponentChildren; side: ComponentChildren; below?: ComponentChildren }>
 
 /**
- * `side` stands at the right on a wide screen, and between the other two on a narrow one. If it is null, they take its
- * room.
+ * On a wide screen, `side` is a column at the right. On a narrow one, it comes between `children` and `below`. If it is
+ * null, the rest takes the whole width.
  */
 export const DetailsLayout = ({ children, side, below }: LayoutProps) => (
   <div class={styles.container}>

@@ -1,4 +1,4 @@
-// The lines of /alerts. Each is an alert, or all alerts with the same name, and opens on a click.
+// The entries of the list on /alerts. Each is one alert, or a group of alerts of the same name that a click expands.
 import { ChevronDown, ChevronRight } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { DecisionResponse } from '../../../../../protocols/http/decision-responses.ts'
@@ -17,6 +17,7 @@ import { alertLink, clockText, countText } from '../../text.ts'
 import { alertValue, lineKeyOf, linesOf, spreadOf, spreadText, type Row } from './alert-rows.ts'
 
 type Shared = Readonly<{
+  /** By the fingerprint of an alert: its last notification, if that failed. */
   lost: ReadonlyMap<string, DecisionResponse>
   /** By the fingerprint of an alert: the time of its last notification. */
   notifiedMs?: ReadonlyMap<string, number>
@@ -100,7 +101,7 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
   )
 }
 
-/** @param common names of the labels that the line of its group shows. */
+/** @param common for an alert within a group, the names of the labels that the group's own line already shows. */
 function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; common?: readonly string[] }>) {
   const { alert, expr, sent, fate, sinceMs, quotesValue } = row
   const { labels, annotations } = alert
@@ -131,14 +132,14 @@ function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; comm
   )
 }
 
-/** The receivers of alerts that have the same fate, or why they are not notified. */
+/** The receivers of these alerts, or why they are not notified. All rows must be suppressed for the same reason. */
 function Delivery({ rows, lost, notifiedMs, known }: Shared & Readonly<{ rows: readonly Row[] }>) {
   const sent = rows.flatMap((row) => row.sent ?? [])
   if (sent.length === 0) return null
   if (rows[0]!.fate !== 'active') return <Suppression alert={sent[0]!} known={known} />
   const names = [...new Set(sent.flatMap(({ receivers }) => receivers.map(({ name }) => name)))]
   const failure = sent.map(({ fingerprint }) => lost.get(fingerprint)).find((one) => one !== undefined)
-  // An older notification was about an earlier incident
+  // Ignores notifications from before the alert's start, which were about an earlier incident
   const times = sent.flatMap(({ fingerprint, startsAt }) =>
     [notifiedMs?.get(fingerprint) ?? 0].filter((ms) => ms >= Date.parse(startsAt)),
   )

@@ -1,4 +1,5 @@
-// The notifications of an alert's latest incident, from the record. All decisions of the Alertmanager open on a click.
+// The notifications that were recorded for an alert's latest incident. A button also shows all decisions of the
+// Alertmanager about the alert, including those not to notify.
 import { useState } from 'preact/hooks'
 import type { DecisionsResponse } from '../../../../../protocols/http/decision-responses.ts'
 import type { Incident } from '../../../../../protocols/http/incidents.ts'

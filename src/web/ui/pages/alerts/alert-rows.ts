@@ -10,14 +10,14 @@ import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.
 /** `fate` is `acknowledged`, `silenced`, `inhibited` or `muted` if notifications are suppressed. */
 export type Row = Readonly<{
   alert: AlertData
-  /** Its rule's expression. */
+  /** The expression of the alert's rule. */
   expr: string
   /** The same alert in the Alertmanager, if it has arrived there. */
   sent: SentAlert | undefined
   fate: Fate | 'acknowledged'
-  /** When it entered its state: for a firing alert, without the time for which it was pending. */
+  /** When the alert entered its current state. For a firing alert, that is when it fired, not when it was pending. */
   sinceMs: number
-  /** Its summary quotes its value, in the format that the rule's author chose. */
+  /** Whether the summary already contains the alert's value, in the format that the rule's author chose. */
   quotesValue: boolean
 }>
 

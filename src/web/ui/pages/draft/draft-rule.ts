@@ -11,12 +11,15 @@ export type DraftRule = Readonly<{
   keepFiringFor: string
   labels: Pairs
   annotations: Pairs
-  /** Of an existing rule, so that it is backtested at its own evaluation times; else ''. */
+  /** The group and interval of an existing rule, so that the backtest uses its evaluation times. '' for a new rule. */
   group: string
   interval: string
 }>
 
-/** The summary is often all that a notification shows. The template of an annotation cannot read the alert's name. */
+/**
+ * The suggested `summary` annotation. It contains the alert's name, because a notification often shows nothing else.
+ * The name is inserted as text, because the template of an annotation cannot read it.
+ */
 const summaryOf = (name: string): string =>
   `${name.replaceAll('{', '{{ "{" }}')}{{ with $labels.instance }} on {{ . }}{{ end }}: the value is {{ $value | humanize }}`
 

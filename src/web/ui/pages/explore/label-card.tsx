@@ -30,8 +30,10 @@ type Props = Readonly<{
   range: SampledRange
   /** The time at which series are counted; null for now. */
   endMs: number | null
+  /** Whether the page's main graph is grouped by this label. `split` toggles that. */
   isSplit: boolean
   split: () => void
+  /** Adds a filter for one value of the label. */
   keep: (name: string, value: string) => void
 }>
 
@@ -105,7 +107,7 @@ type GraphProps = Readonly<{
   hovered: number | null
 }>
 
-/** Its data is requested when it comes into view. */
+/** A graph with a line for each value. It sends its query only when it comes into view. */
 function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {
   const { place, isInView } = useInView()
   const { startMs, endMs, stepMs, zoom } = range

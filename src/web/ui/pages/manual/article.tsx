@@ -26,7 +26,7 @@ export function Article({ name, entries }: Readonly<{ name: string; entries: rea
   const page = useApi<ManualPage>(`manual/pages/${file}.json`).answer?.data
   useTitle(page?.title)
 
-  // The browser has looked for the anchor before the page was there
+  // Scrolls to the URL's anchor, which did not exist yet when the browser looked for it
   const address = useAddress()
   useLayoutEffect(() => {
     const anchor = location.hash.slice(1)

@@ -6,7 +6,7 @@ export type Hit = Readonly<{
   /** The page and anchor, for `manualLink`. */
   target: string
   title: string
-  /** Plain and matching pieces in turn, beginning with a plain one. */
+  /** Pieces of the text. Those at odd indexes match the query, and are highlighted. */
   excerpt: readonly string[]
 }>
 
@@ -34,7 +34,7 @@ export async function searchOf(sections: readonly ManualSection[]): Promise<Sear
   const index = new MiniSearch({ fields: ['title', 'heading', 'text'], tokenize: wordsOf, processTerm: termOf })
   // A page's title is the heading of its introduction, so that a search for the title leads to the top of the page
   const documents = sections.map((section, id) => ({ ...section, heading: section.heading || section.title, id }))
-  // In steps, because the user is typing meanwhile
+  // Indexes in chunks, so that the page stays responsive while the user types
   await index.addAllAsync(documents, { chunkSize: 50 })
   const lowerTexts = documents.map(({ heading, text }) => `${heading} ${text}`.toLowerCase())
 
@@ -53,7 +53,8 @@ export async function searchOf(sections: readonly ManualSection[]): Promise<Sear
     if (results.length === 0) results = index.search(query, { ...options, fuzzy: 0.2 })
     if (results.length === 0 && !needsAllWords) results = index.search(query, { ...options, combineWith: 'OR' })
 
-    // A name consists of common words, so a guide with only these words must not displace the name's reference
+    // If the query is the name of a flag or metric, sections with that exact name come first. A name consists of common
+    // words, so a guide that merely has these words could otherwise outrank the name's reference entry
     const isName = namePattern.test(query)
     const lacksName = (id: number): number => Number(isName && !isVerbatim[id])
     const kindRank = (id: number): number => manualPageKinds.indexOf(sections[id]!.kind)

@@ -20,6 +20,7 @@ import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { clockText, commonLabels, countText, storyLink, webLink, type LabelSet } from '../../text.ts'
 import styles from './notifications.module.css'
 
+/** When the Alertmanager next checks a group for a notification (`nextLookAt`). `group` is the group's key. */
 export type NextFlush = Readonly<{
   group: string
   receiver: string
@@ -34,8 +35,9 @@ type Props = Readonly<{
   group: SentGroup
   alerts: readonly SentAlert[]
   flush: NextFlush | undefined
+  /** By the fingerprint of an alert: its last notification, if that failed. */
   lost: ReadonlyMap<string, DecisionResponse>
-  /** The newest first. */
+  /** The delivery attempts for all groups, the newest first. */
   deliveries: readonly DecisionResponse[]
   known: Known
   reload: () => void
@@ -178,7 +180,7 @@ function DecisionsOfGroup({ group, receiver, known }: WhyProps) {
     parameters: { group },
     everyMs: 10_000,
   })
-  // Routes with the same matchers have the same group keys
+  // Routes with the same matchers have the same group keys, so the response may include other receivers
   const decisions = (answer?.data.groups ?? [])
     .flatMap((one) => one.decisions)
     .filter((one) => one.receiver === undefined || one.receiver.startsWith(`${receiver}/`))

@@ -13,6 +13,7 @@ import styles from './notifications.module.css'
 
 type Found = readonly Readonly<{
   receiver: string
+  /** The matchers of each route from the root down to the matching one. */
   way: readonly string[]
   groupBy: readonly string[]
   groupWaitMs: number

@@ -1,4 +1,4 @@
-// The texts of a saved Alertmanager configuration, and the problems for which the server has refused them.
+// The text areas for editing a saved Alertmanager configuration and its templates, with the server's errors about them.
 import { useEffect, useRef } from 'preact/hooks'
 import type { SavedRoutesParts } from '../../../../../protocols/http/saved-routes.ts'
 import { Problem } from '../../design/notice.tsx'

@@ -32,7 +32,7 @@ type Route = Readonly<
   >
 >
 
-/** Shows nothing to tenants, who may not read the routes of all. */
+/** Shows nothing to tenants, who may not read the configuration file's routes. */
 export function RoutingTree() {
   const path = alertmanagerPath('api/promhive/routes')
   const root = useApi<Readonly<{ route?: Route }>>(path, { everyMs: 60_000, isEnabled: !isTenant }).answer?.data.route

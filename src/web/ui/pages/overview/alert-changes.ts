@@ -6,7 +6,7 @@ import { incidentLink, listLink, stateOf, type Range } from '../../incidents/inc
 import { rangeParameters } from '../../incidents/ranges.ts'
 import { countText, roughly } from '../../text.ts'
 
-/** Reads as `subject` followed by `text`. */
+/** One entry of the list. `subject` and `text` form a sentence, such as "DiskFull started firing". */
 export type Change = Readonly<{
   atMs: number
   level: StateKind
@@ -16,7 +16,7 @@ export type Change = Readonly<{
   link: string
 }>
 
-/** Events of the same kind within this time are one entry, because one cause often has many of them. */
+/** Events of the same kind within this time are one entry, because one cause often produces many. */
 const togetherMs = 120_000
 
 type Event = Readonly<{ atMs: number; isEnd: boolean; incident: ListedIncident }>

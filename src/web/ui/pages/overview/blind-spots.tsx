@@ -1,5 +1,5 @@
-// What the server should watch and does not, or cannot deliver. While there is none, this shows only the offer of the
-// rule that would report it.
+// The overview's list of blind spots: faults that keep alerts from firing or arriving, such as a job without targets or
+// a failing receiver. If no rule alerts on blind spots, the list also suggests one, even while it has no entries.
 import { useState } from 'preact/hooks'
 import {
   blindSpotsPath,
@@ -55,7 +55,10 @@ export function useBlindSpots() {
   return { loaded, all, omitted, suggestedRule }
 }
 
-/** @param hasRules without any, the overview's next step is a first alert, and the rule is not offered yet. */
+/**
+ * @param hasRules whether the server has any alerting rule. If it has none, the overview asks for a first one, so the
+ * rule for blind spots is suggested only if there is a blind spot.
+ */
 export function BlindSpots({
   loaded,
   all,
@@ -84,7 +87,7 @@ export function BlindSpots({
   )
 }
 
-/** The many targets of one dead site must not hide a failing receiver. */
+/** Puts one entry of each kind first, so that the many targets of one dead site cannot hide a failing receiver. */
 function everyKindFirst(all: readonly BlindSpot[]): BlindSpot[] {
   const byKind = [...Map.groupBy(all, ({ kind }) => kind).values()]
   return [...byKind.map(([first]) => first!), ...byKind.flatMap((spots) => spots.slice(1))]

@@ -18,7 +18,7 @@ import { ShowMore } from './trends.tsx'
 const firstRows = 7
 const moreRows = 50
 const incidentsMax = 200
-/** Changes of targets are found in raw samples, which would be too many for a long range. */
+/** Changes of targets are searched for only in this many last hours, because finding them reads raw samples. */
 const targetHours = 3
 
 type Props = Readonly<{ chosen: TimeRange; range: Range }>
@@ -32,7 +32,7 @@ export const Changes = (props: Props) => (
 function ChangeList({ chosen, range }: Props) {
   const ofTargets = { startMs: Math.max(range.startMs, range.endMs - targetHours * 3_600_000), endMs: range.endMs }
   const nearby = useNearby({ id: '', labels: {} }, [ofTargets], range.endMs)
-  // The range ends at a whole second, and would lack an alert that has started firing since
+  // "Now" was rounded down to a whole second. One more second includes alerts that have started firing since
   const ofAlerts = { startMs: range.startMs, endMs: range.endMs + (chosen.to === 'now' ? 1000 : 0) }
   const incidents = useApi<IncidentList>(incidentsApi, {
     parameters: { limit: String(incidentsMax) },

@@ -10,7 +10,7 @@ import { NoRows } from './section.tsx'
 
 const dashboardsMax = 12
 
-/** @param troubledJobs those with a firing alert or a target that is down. */
+/** @param troubledJobs the jobs with a firing alert or a target that is down. */
 export function Dashboards({ troubledJobs }: { troubledJobs: readonly string[] }) {
   const all = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', { everyMs: 30_000 }).answer?.data
   if (all === undefined) return null

@@ -69,7 +69,7 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
     isEnabled: hasAlertmanager,
   }).answer
   const lost = useMemo(() => lostMessages(history?.data), [history])
-  // Loaded while the server responds
+  // This code is loaded while the requests are pending
   const AlertLines = useLater(async () => (await import('../alerts/alert-lines.tsx')).AlertLines)
   // A heartbeat such as `Watchdog` fires while everything works
   const isCalm = firing.every(({ alert }) => isInformational(alert.labels))

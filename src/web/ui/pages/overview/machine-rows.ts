@@ -14,7 +14,7 @@ const windowSeconds = 3600
 const seen = `count_over_time(${marker}[${windowSeconds}s])`
 const diskLabels = ['device', 'device_error', 'fstype', 'mountpoint']
 
-/** @param matcher restricts them to some machines; '' for all. */
+/** The expressions for each resource's usage, from 0 to 1. @param matcher selects some machines; '' for all. */
 export function usageExpressions(matcher: string): Readonly<Record<Resource, string>> {
   const disks = `{fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)", ${matcher}}`
   return {
@@ -28,8 +28,8 @@ export function usageExpressions(matcher: string): Readonly<Record<Resource, str
 const expressions = {
   seen,
   age: `time() - timestamp(${marker})`,
-  // A target that has not responded within the window is recognized by its port, or by its job unless that has other
-  // exporters too
+  // Node exporters that are down. One without the marker series in the window is recognized by port 9100, or else by
+  // its job, unless that job also has other exporters
   down: `up == 0 and on (job, instance) ${seen} or up{instance=~".+:9100"} == 0
     or (up == 0 and on (job) ${seen} or up{job=~"(.*/)?node(s|.?exporter)?"} == 0)
       unless on (job) (up == 1 unless on (job, instance) ${seen})`,
@@ -79,7 +79,11 @@ export const hostOf = (instance: string): string =>
     .replace(/^(\[.*\]|[^:]*):\d+$/, '$1')
     .toLowerCase()
 
-/** The worst first. @param firing each machine gets those with its `instance` or its host, in this order. */
+/**
+ * The machines, the worst first.
+ * @param samples the result of `machinesQuery`.
+ * @param firing the firing alerts. Each is assigned to the machines with its `instance`, or else with its host.
+ */
 export function machinesOf(samples: readonly MachineSample[], firing: readonly Row[]): readonly Machine[] {
   const results = Map.groupBy(samples, ({ metric }) => metric[tag])
   const resultOf = (name: keyof typeof expressions): readonly MachineSample[] => results.get(name) ?? []
@@ -141,12 +145,13 @@ function withStates(
       distinction: {},
     })
   }
-  // A sender that dies writes no staleness markers, so queries return its last values for another five minutes
+  // A sender that dies writes no staleness markers, so queries return its last values for another five minutes. So a
+  // machine counts as missing once its newest sample is older than a minute and than three scrape intervals
   const intervals = new Map(counts.map(({ metric, value }) => [keyOf(metric), windowSeconds / Number(value[1])]))
   for (const { metric, value } of ages)
     set(metric, Number(value[1]) > Math.max(60, 3 * (intervals.get(keyOf(metric)) ?? 0)) ? 'missing' : 'up')
   for (const { metric } of failures) set(metric, 'down')
-  // A machine that has only gained or lost a label is not missing
+  // A machine with samples in the window but none now is missing, unless it has only gained or lost a label
   const current = Map.groupBy(machines.values(), ({ instance }) => instance)
   for (const { metric } of counts) {
     const isSame = ({ labels }: Machine): boolean =>
@@ -182,6 +187,7 @@ export const alertLevel = ({ alert, fate }: Row): ReturnType<typeof levelOf> =>
 function urgencyOf({ state, usage, alerts }: Machine): number {
   const hasAlert = (level: string): boolean => alerts.some((row) => alertLevel(row) === level)
   const hasUsage = (level: string): boolean => Object.values(usage).some((one) => one.level === level)
+  // From the least to the most urgent. The last one that applies decides
   const causes = [
     true,
     hasUsage('warning'),
@@ -191,7 +197,7 @@ function urgencyOf({ state, usage, alerts }: Machine): number {
     hasAlert('bad'),
     state === 'down',
   ]
-  // CPU, or fractions of a percent, would change the order at every refresh
+  // Breaks ties by memory and disk in whole percent. CPU, or fractions, would change the order at every refresh
   const fullest = Math.round(100 * Math.max(usage.memory?.ratio ?? 0, usage.disk?.ratio ?? 0))
   return 1000 * causes.lastIndexOf(true) + fullest
 }

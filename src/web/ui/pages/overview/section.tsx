@@ -8,7 +8,7 @@ type Props = Readonly<{
   title: string
   /** Links or a remark, at the right end of the heading. */
   aside?: ComponentChildren
-  /** Data that was loaded further up. */
+  /** Requests of a parent component, whose progress and errors this section shows. */
   of?: readonly Loaded<unknown>[]
   children?: ComponentChildren
 }>

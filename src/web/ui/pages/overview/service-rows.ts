@@ -6,7 +6,7 @@ import { countSuffix, durationSuffix, failures, requestRank } from '../../../../
 import { combined, tag } from './combined-query.ts'
 import { ownJobs } from './own-jobs.ts'
 
-/** Narrows down the list of names. The metrics of `promhttp` count only scrapes. */
+/** Selects metrics that may count requests. Excludes recording rules, and `promhttp_*`, which counts only scrapes. */
 export const namesSelector = '{__name__=~".*(request|response|call|handl|duration).*", __name__!~"promhttp_.*|.*:.*"}'
 
 const statusLabels = [
@@ -19,8 +19,9 @@ const statusLabels = [
   'http_response_status_code',
 ]
 const isFailure = (status: string): boolean => new RegExp(`^(${failures})$`).test(status)
-/** These bound the cost. A job with more series in its count of requests gets neither latency nor sparklines. */
+/** Limits the metrics that the query reads. */
 const sourcesMax = 20
+/** If a job's metric has more series, the job gets no sparklines or latency from that metric, to limit the cost. */
 const seriesMax = 2_000
 /** From these shares of errors on, a service is a warning, and then bad. */
 const warningShare = 0.01
@@ -29,7 +30,7 @@ const badShare = 0.05
 /** A metric that counts requests. Metrics with the same prefix are about the same requests. */
 export type Source = Readonly<{ name: string; prefix: string; kind: 'counter' | 'summary' | 'classic' | 'native' }>
 
-/** Counters first, and then short names, which are the common conventions such as `http_requests_total`. */
+/** Short prefixes come first, because common conventions such as `http_requests_total` have them. Counters win ties. */
 export function sourcesOf(names: readonly string[]): readonly Source[] {
   return metricsOf(names, {})
     .filter(({ name }) => requestRank(name) === 0 && /^[a-zA-Z_]\w*$/.test(name))
@@ -105,7 +106,7 @@ function serviceOf(job: string, sources: readonly Source[], samples: readonly Wi
     level: (errorShare ?? 0) >= badShare ? 'bad' : (errorShare ?? 0) >= warningShare ? 'warning' : 'good',
     expressions: {
       ...(isSmall(count) && { rate }),
-      // The series of failures usually appear with the first one
+      // `or vector(0)`: a series for failed requests usually does not exist until the first failure
       ...(isSmall(count) &&
         status && { errors: `(sum(${rateOf(count, `${ofJob}, ${status}=~"${failures}"`)}) or vector(0)) / ${rate}` }),
       ...(duration && isSmall(duration) && { latency: latencyOf(duration, ofJob) }),

@@ -27,7 +27,7 @@ const down = 'count(up) - sum(up)'
 const series = 'sum(scrape_samples_post_metric_relabeling)'
 const totalsQuery = combined({ targets: 'count(up)', down, series })
 const trendExpressions = {
-  // No alerts are zero only while there are other samples, and a gap otherwise
+  // Without alerts, the line is at zero while `up` has samples. Otherwise nothing is known, and it has a gap
   alerts: 'count by (severity) (ALERTS{alertstate="firing"}) or 0 * count(up)',
   down,
   sites: 'count(probe_success) - sum(probe_success)',
@@ -203,7 +203,7 @@ type TileProps = Readonly<{
   /** Null if unknown. */
   count: number | null
   note?: string
-  /** Of a count above zero. */
+  /** The colour of the tile while its count is above zero. */
   level?: StateKind
   source: Loaded<unknown>
   points: readonly Point[]

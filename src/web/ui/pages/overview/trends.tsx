@@ -14,7 +14,10 @@ import styles from './overview-trends.module.css'
 /** Further rows of a list have no sparklines, which bounds the samples that the overview reads. */
 export const sparklinesMax = 30
 
-/** The series of each expression, by its name. While other rows are requested, the previous ones stay. */
+/**
+ * Runs all expressions as one range query, and returns a function that gives the series of one by its name. After a
+ * change of the expressions, the previous result stays until the new one arrives. Without a range, nothing is queried.
+ */
 export function useTrends(expressions: Readonly<Record<string, string>>, range: SampledRange | undefined) {
   const query = combined(expressions)
   const { step, ...times } = range === undefined ? { step: '' } : timesOfQuery(range)

@@ -22,7 +22,7 @@ import type { PanelValues } from './query-range.ts'
 type Action = Readonly<{ text: string; icon: IconNode; href?: string; act?: () => void }>
 
 type Props = Readonly<{
-  /** As they are typed. */
+  /** The texts in the editors, which may not have run yet. */
   exprs: readonly string[]
   showsTree: boolean
   set: (values: PanelValues) => void
@@ -30,7 +30,7 @@ type Props = Readonly<{
   remove: (() => void) | null
 }>
 
-/** Where the style sheet hides the buttons. */
+/** The media query under which the style sheet hides the buttons. Their actions then move into the menu. */
 const narrow = '(width < 72rem)'
 
 export function Actions({ exprs, showsTree, set, format, remove }: Props) {

@@ -13,7 +13,7 @@ export type Asked = Readonly<{
   /** Null for the current time. */
   endMs: number | null
   stepMs: number
-  /** The age of the time range that the graph compares with; 0 for none. */
+  /** Also queries the range that lies this much earlier, for comparison; 0 for no comparison. */
   compareMs: number
 }>
 export type Answered = Readonly<{
@@ -33,7 +33,7 @@ export type Answered = Readonly<{
   isRange: boolean
   /** Whether series are omitted, because there are more than a graph or a table can display. */
   isCut: boolean
-  /** The age of the compared time range; 0 for the requested time range. */
+  /** For the answer of a comparison, how much earlier its data lies. 0 for the requested range itself. */
   agoMs: number
 }>
 
@@ -49,7 +49,7 @@ export function useQueries(asked: Asked, { isOff = false } = {}) {
     problems: [],
   })
   const key = JSON.stringify(asked)
-  /** What the answers belong to; '' if they were kept after a failure. */
+  /** The `key` of the request that gave the current answers; '' if older answers were kept after a failure. */
   const [answeredKey, setAnsweredKey] = useState('')
   const [isRunning, setRunning] = useState(false)
   const [runs, setRuns] = useState(0)
@@ -64,7 +64,7 @@ export function useQueries(asked: Asked, { isOff = false } = {}) {
     const own = new AbortController()
     request.current = own
     setRunning(true)
-    // the last point is at the end of the range, independent of the step
+    // The last point is at the end of the range, independent of the step
     const end = endMs ?? Math.floor(nowMs() / 1000) * 1000
     const range = {
       startMs: end - Math.floor(rangeMs / step) * step,
@@ -95,7 +95,7 @@ export function useQueries(asked: Asked, { isOff = false } = {}) {
       const isCut = warnings.some((text) => text.includes('truncated'))
       const isSeries = ['vector', 'matrix', 'columns'].includes(data.resultType)
       const found = isSeries ? (data.result as readonly WireSeries[]) : []
-      // a Prometheus does not support the parameter `columns`
+      // Prometheus ignores the parameter `columns` and returns a matrix, which is converted to columns here
       const count = Math.floor(rangeMs / step) + 1
       const series =
         isRange && data.resultType === 'matrix'
@@ -124,7 +124,7 @@ export function useQueries(asked: Asked, { isOff = false } = {}) {
       if (own.signal.aborted) return
       const failed = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
       const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
-      // keeps the previous results while the server is unavailable
+      // Keeps the previous results while the server is unavailable
       const isKept = answers.length === 0 && failed.some(isTransient)
       setAnsweredKey(isKept ? '' : key)
       setState((before) => ({

@@ -11,7 +11,7 @@ import { StepReuse, WhereItRuns, type GraphRange } from './query-plan.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import styles from './query-tree.module.css'
 
-/** With a `range`, it also explains how a graph of that range is refreshed. */
+/** `timeMs` is the evaluation time; null for now. With a `range`, the tab also says how a graph of it is refreshed. */
 export type ExplainProps = Readonly<{ exprs: readonly string[]; timeMs: number | null; range?: GraphRange }>
 
 export function Explain({ exprs, ...times }: ExplainProps) {

@@ -1,5 +1,5 @@
-// Links in notifications lead to an alert's expression, as in Prometheus. This adds the incidents of its rule, which
-// are more useful.
+// Links in notifications lead to an alert's expression, as in Prometheus. Above such a query, this shows the latest
+// incidents of the rules with that expression, which tell the user more.
 import type { IncidentList } from '../../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { escapedRegex } from '../../alerts/matchers.ts'

@@ -43,8 +43,8 @@ export function rangeValues(range: TimeRange, nowMs: number): PanelValues {
 }
 
 /**
- * What a panel queries. `endMs` is null if the time of each request will do; without a graph, it is the evaluation
- * time.
+ * The length and the end of the range that a panel queries. Without a graph, `endMs` is the evaluation time. It is null
+ * if each request should use the current time.
  */
 export function queriedTimes(
   range: TimeRange,

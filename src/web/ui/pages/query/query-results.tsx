@@ -32,7 +32,7 @@ export function Results(props: {
   const { isRange, answers, isStacked, lowest = null, showsExemplars, zoom } = props
   const lines = useMemo(() => linesOf(answers), [answers])
 
-  // loaded while the server evaluates the query
+  // This code is loaded while the server evaluates the query
   const Graph = useLaterIf(isRange, async () => (await import('../../graphs/graph.tsx')).Graph)
   const Table = useLaterIf(!isRange, async () => (await import('./query-table.tsx')).ResultTable)
   const Exemplars = useLaterIf(showsExemplars, async () => (await import('../../graphs/exemplars.tsx')).Exemplars)

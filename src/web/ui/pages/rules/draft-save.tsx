@@ -1,4 +1,5 @@
-// Saves a drafted rule. The URL then says where it is, so that the next save replaces it.
+// The button and form that save a drafted rule. Afterwards, the URL has the rule's group, index and version, so that
+// the next save replaces the rule instead of adding another.
 import { Save } from 'lucide'
 import { go } from '../../navigation/address.ts'
 import { Button } from '../../design/button.tsx'

@@ -4,7 +4,7 @@ import { useId } from 'preact/hooks'
 import { Highlighted } from '../../parts/source-code.tsx'
 import styles from './rule-group.module.css'
 
-/** Longer texts get a plain text area, because the copy is rendered again at each key. */
+/** Longer texts get a plain text area, because the copy is rendered again at each keystroke. */
 const linesMax = 999
 const lengthMax = 50_000
 

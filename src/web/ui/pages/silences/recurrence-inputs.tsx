@@ -77,7 +77,10 @@ export function RecurrenceInputs({ repeat, fields, change, children }: Props) {
   )
 }
 
-/** Asks the server, which decides on the windows, after a pause in typing. @param recurrence null: incomplete. */
+/**
+ * Requests the next windows of a schedule from the server, after a pause in typing.
+ * @param recurrence null while the form is incomplete.
+ */
 export function usePreview(recurrence: Recurrence | null): LoadedApi<SchedulePreviewResponse> {
   const isSettled = useSettled(JSON.stringify(recurrence))
   return useApiState(alertmanagerPath(schedulePreviewPath), {

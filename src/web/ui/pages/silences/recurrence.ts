@@ -6,7 +6,7 @@ export type Repeat = 'once' | 'daily' | 'weekly' | 'cron'
 
 export const weekdays = ['Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun'] as const
 
-/** Each is '' while it is empty. */
+/** The inputs of the form. A text is '' until the user fills it in. */
 export type RecurrenceFields = Readonly<{
   /** `02:00`. */
   time: string
@@ -40,7 +40,7 @@ export function cronText(cron: Recurrence['cron']): string | null {
   return simple && `Every ${simple.days.length === 0 ? 'day' : simple.days.join(', ')} at ${simple.time}`
 }
 
-/** No days are chosen for a daily schedule. */
+/** Parses an expression for one time of day; null for any other. `days` is empty if it applies every day. */
 function parseSimpleCron(cron: Recurrence['cron']): Pick<RecurrenceFields, 'time' | 'days'> | null {
   const [, minute = '', hour = '', list] = /^(\d\d?) (\d\d?) \* \* (\S+)$/.exec(cron) ?? []
   if (list === undefined) return null

@@ -13,6 +13,7 @@ import type { LabelSet } from '../../text.ts'
 import { SilenceForm } from './silence-form.tsx'
 
 export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () => void }) {
+  /** The id of the silence or schedule that the form has created; '' until then. */
   const [made, setMade] = useState('')
   const [problem, setProblem] = useState('')
   const filter = matchersText(equalMatchers(labels))

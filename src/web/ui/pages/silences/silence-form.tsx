@@ -299,7 +299,7 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
 
 /** The alerts that these matchers select, and the notifications sent about them. Requested after a pause in typing. */
 function useMatches(text: string) {
-  // While the user types, there are no matchers. The empty path and the null key then prevent both requests
+  // While the user types, the list of matchers is empty, which disables both requests
   const matchers = useSettled(text) ? (readMatchers(text) ?? []) : []
   const filter = matchers.map(matcherText)
   const alerts = useApiState<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), {

@@ -1,3 +1,4 @@
+// Debounces a text field, so that requests wait for a pause in typing.
 import { useEffect, useState } from 'preact/hooks'
 
 const pauseMs = 250

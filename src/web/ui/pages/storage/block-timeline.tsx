@@ -9,7 +9,7 @@ import styles from './disk-usage.module.css'
 import { counted, dayMs, minuteText } from './outlook.ts'
 import { KindName } from './space-card.tsx'
 
-/** A very short block is mostly index, and its rate would flatten all other bars. */
+/** Shorter blocks count as this long: they are mostly index, and their rate would flatten all other bars. */
 const scaledMsMin = 3_600_000
 const ticks = [0, 0.25, 0.5, 0.75, 1]
 

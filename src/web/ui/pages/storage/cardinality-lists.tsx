@@ -9,7 +9,7 @@ import { countText } from '../../text.ts'
 import { ScopeLink, type Scope } from '../../parts/scope-link.tsx'
 import styles from './cardinality.module.css'
 
-/** '' for all series. */
+/** The series selector of a scope, or '' if the scope includes all series. */
 export function selectorOf({ job, metric, label }: Scope): string {
   const matchers = [
     metric !== '' && `__name__=${JSON.stringify(metric)}`,
@@ -29,7 +29,7 @@ type Props = Readonly<{
   scopeOf?: (name: string) => Scope
   note?: (name: string) => ComponentChildren
   format?: (value: number) => string
-  /** A button shows the further rows. */
+  /** Number of rows shown at first. A button reveals the rest. */
   shownFirst?: number
 }>
 

@@ -12,6 +12,7 @@ import styles from './delete-samples.module.css'
 import { deletionOf } from './deletion.ts'
 import { useForm } from '../../browser/drafts.ts'
 
+/** An admin request that awaits confirmation. `action` labels the button, and `done` is the message after success. */
 type Order = Readonly<{ question: string; action: string; path: string; done: string }>
 
 /** Series are counted up to this number. */

@@ -68,7 +68,7 @@ export function TenantDiskUsage() {
   )
 }
 
-/** Sampling reads blocks, so it is not repeated. */
+/** Loads the estimate of what takes the space. It is not polled, because the server reads blocks to compute it. */
 const useContents = () => useApiState<StorageContentsData>('api/promhive/storage/contents')
 
 function Summary({ data }: { data: StorageData }) {

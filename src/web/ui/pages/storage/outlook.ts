@@ -15,7 +15,7 @@ export const counted = (count: number, noun: string): string => `${count} ${noun
 /** With the year, because blocks can be years old. */
 export const minuteText = (ms: number): string => timeText(ms).slice(0, 16)
 
-/** Leaves the name of a file at its start as it is. */
+/** Turns a warning into a sentence. Only a plain first word is capitalized, so a file name keeps its spelling. */
 export const warningText = (text: string): string => sentence(/^[a-z]+ /.test(text) ? capitalized(text) : text)
 
 /** A duration in one unit, because most are estimates. */

@@ -1,4 +1,5 @@
-// The metrics that nobody reads, and for those that the user selects, the two ways to spend less on them.
+// Lists the metrics that nobody reads. For the selected ones, it offers rules that shorten their retention or drop
+// them.
 import { useMemo, useState } from 'preact/hooks'
 import type { UnusedMetric, UnusedMetricsData } from '../../../../../protocols/http/cardinality-responses.ts'
 import { manualLink } from '../../../../../protocols/http/manual.ts'

@@ -219,7 +219,7 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
       {target.ownerReason !== undefined && <div class={styles.owner}>{target.ownerReason}</div>}
       {lastError + problem !== '' && (
         <div class={styles.error}>
-          {/* without the URL, which is displayed above */}
+          {/* The URL is removed from the error, because it is displayed above */}
           <Long text={lastError.replace(/^Get "[^"]*": /, '')} />
           {hint !== null && (
             <Notice kind="info">

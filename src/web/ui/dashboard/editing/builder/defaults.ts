@@ -1,4 +1,5 @@
-// The title, unit, legend and kind that suit a built query. They follow the query until the user sets them.
+// Derives a panel's default title, unit, legend and kind from a recipe, which is the choices in the query builder. A
+// setting is updated with each change of the recipe, until the user gives it another value than its default.
 import type { DashboardEdit, DraftData } from '../../../../../../protocols/http/dashboards/edits.ts'
 import type { PanelData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import type { Metric } from '../../../../../../protocols/http/metric-types.ts'
@@ -74,7 +75,10 @@ function legendOf(recipe: Recipe): string {
 /** A heat map's unit is that of the bounds of its buckets. */
 export const unitIn = ({ options, field }: PanelData): string => options.yUnit ?? field.unit ?? ''
 
-/** The edits that give the selected panel's query a new recipe. Only the first query decides about the panel. */
+/**
+ * The edits that give query number `index` of the selected panel a new recipe. Only the first query also affects the
+ * panel's title, kind and unit.
+ */
 export function editsFor(
   { dashboard, panel: source }: DraftData,
   index: number,
@@ -85,6 +89,7 @@ export function editsFor(
   if (source === null || panel === undefined) return []
   const { path, type, queries } = source
   const before = recipeOf(queries[index]?.expr ?? '', metrics)
+  /** The new default, if the setting is empty or still has its old default. Undefined leaves the setting unchanged. */
   const following = (present: string, defaultOf: (recipe: Recipe) => string): string | undefined =>
     present === '' || (before !== null && present === defaultOf(before)) ? defaultOf(next) : undefined
   const legend = following(queries[index]?.legend.replace(/^__auto$/, '') ?? '', legendOf)
@@ -101,8 +106,8 @@ export function editsFor(
 }
 
 /**
- * The edits that change the selected panel's kind. A built query of a histogram changes between buckets and a
- * percentile with it.
+ * The edits that change the selected panel's kind. If the builder has made the first query from a histogram, the query
+ * changes too: a heat map gets the buckets, and other kinds get the 90th percentile.
  */
 export function editsForType(data: DraftData, type: string, metrics: ReadonlyMap<string, Metric>): DashboardEdit[] {
   if (data.panel === null) return []

@@ -1,5 +1,5 @@
-// The choices of the query builder, and the PromQL for them. Only the expression is saved: the choices are read from it
-// again.
+// A recipe is the choices in the query builder: metric, calculation, filters and grouping. This file converts a recipe
+// to PromQL and back. Dashboards store only the expression, so the recipe is parsed from it for editing.
 import type { Metric } from '../../../../../../protocols/http/metric-types.ts'
 import { matchersText, readMatchers, type Matcher } from '../../../alerts/matchers.ts'
 
@@ -105,7 +105,7 @@ export function promqlOf({ metric: { name, type, hasBuckets }, calculation, filt
 }
 
 const quoted = String.raw`"(?:[^"\\]|\\.)*"`
-/** The first grouping, and all before it. */
+/** Matches from the start of an expression to the end of its first `by (…)`, and captures the list of labels. */
 const grouping = new RegExp(String.raw`^[^"]*?\bby ?\(((?:${quoted}|[^")])*)\)`)
 /** A selector is followed by its range, by the end of an aggregation, or by nothing. */
 const selector = new RegExp(String.raw`(?:^|\()([a-zA-Z_:][\w:]*)?(?:\{((?:${quoted}|[^"}])*)\})?(?=[[)]|$)`)

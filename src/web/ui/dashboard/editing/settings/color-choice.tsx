@@ -18,9 +18,9 @@ function Swatch({ color }: Readonly<{ color: string }>) {
 type Props = Readonly<{
   label: string
   value: string
-  /** The colour that is drawn, if `value` leaves it open. */
+  /** The colour that the button shows while `value` is ''. */
   automatic?: string
-  /** The choice besides the colours. */
+  /** One further choice that is not a colour, such as "Automatic". */
   none: readonly [value: string, text: string]
   set: (color: string) => void
 }>

@@ -1,4 +1,4 @@
-// What decides the colours of a panel, and the colours of single series.
+// The dashboard editor's settings for colours: the colour scheme of a panel, and fixed colours for single series.
 import { useState } from 'preact/hooks'
 import type { PanelData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../../../design/button.tsx'

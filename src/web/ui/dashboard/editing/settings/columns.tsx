@@ -45,7 +45,7 @@ export function Columns({ draft, panel, result, isBusy, apply }: SettingsProps) 
           >
             {name.slice(0, 200)} {isLocked && <span class="quiet small">(hidden by an override)</span>}
           </CheckField>
-          {/* A title that is half typed could be that of another column, and take over its overrides */}
+          {/* Applied only when complete: a half-typed title could equal another column's, and get its overrides */}
           <TextInput
             label={`Rename ${name}`}
             placeholder="Rename"

@@ -8,7 +8,7 @@ import type { SettingsProps } from './props.ts'
 
 const limits = Object.entries({ Column: gridColumns - 1, Line: 99_999, Width: gridColumns, Height: gridHeightMax })
 
-/** `place` is the one on the page. */
+/** `place` is where the panel is drawn, which may differ from its position in the dashboard's JSON. */
 type Props = SettingsProps & Readonly<{ place: Place; sections: readonly Section[] }>
 
 export function Position({ draft, panel: { path }, place, sections, isBusy }: Props) {

@@ -6,10 +6,13 @@ import type { Draft } from '../draft.ts'
 
 export type SettingsProps = Readonly<{
   draft: Draft
+  /** The panel as the dashboard's JSON has it. */
   source: EditedPanel
+  /** The panel as it is drawn. */
   panel: PanelData
   /** Null until the panel has its data. */
   result: PanelResult | null
+  /** Whether edits are pending, so that `source` and `panel` may be older than the user's input. */
   isBusy: boolean
   /** Changes the panel at once. */
   apply: (change: PanelChange) => void

@@ -44,7 +44,7 @@ function Query({
   const latest = useRef(typed)
   latest.current = typed
   const show = (text: string): void => setTyped({ text, version: latest.current.version + 1 })
-  // The expression has changed in another way, such as by undoing
+  // Updates the editor if the expression has changed other than by typing, for example by an undo
   useEffect(() => void (!isBusy && draft.problem === '' && expr !== latest.current.text && show(expr)), [expr, isBusy])
   const set = (text: string): void => {
     if (text === latest.current.text) return

@@ -1,4 +1,4 @@
-// The values from which a panel uses another colour.
+// The dashboard editor's settings for thresholds: the values at which a panel changes its colour.
 import { Plus, X } from 'lucide'
 import { Button } from '../../../design/button.tsx'
 import { NumberInput } from '../fields.tsx'
@@ -16,6 +16,7 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
     focusEvents,
   } = useEntries(thresholds?.steps ?? [], isBusy, (next) => type({ thresholds: next }))
   const isPercentage = thresholds?.isPercentage === true
+  /** Appends a red threshold, one step above the last. The first one is at 80, or 0.8 for ratios. */
   const add = (): void => {
     const base = steps.every(({ color }, i) => i === 0 && color === 'text') ? [{ color: 'green', value: null }] : steps
     const step = unit === 'percentunit' && !isPercentage ? 0.1 : 10
