@@ -48,6 +48,7 @@ export type PipelineDependencies = Readonly<{
     | 'settled'
     | 'members'
     | 'resumedMs'
+    | 'hasAllNodes'
     | 'isCutOff'
     | 'rejoinedMs'
     | 'isRejoining'

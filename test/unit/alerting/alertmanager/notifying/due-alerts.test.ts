@@ -101,3 +101,14 @@ it.each([
   await rig.flush('', 1_000)
   expect(sentBy(rig)).toEqual(want)
 })
+
+it('resolves a page of the majority whose log entry a returning node has replaced', async () => {
+  const rig = flushRig()
+  Object.assign(rig.peer, { hasAllNodes: false, sharesAlerts: true })
+  await rig.flush('+b', 1_000)
+  await otherNode(rig).flush('+a', 1_000)
+  rig.peer.hasAllNodes = true
+  await rig.flush('+a-b', 1_000)
+  await rig.flush('', 1_000)
+  expect(sentBy(rig)).toEqual(['+b', '+a-b'])
+})
