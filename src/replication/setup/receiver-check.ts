@@ -22,8 +22,8 @@ export type ReceiverCheckDependencies = Readonly<{
   /** The routes in use, perhaps with duplicates. */
   routes: () => readonly ServerRoute[]
   failures: () => readonly OwnFailure[]
-  /** Clears `failures`. Called when a closed route opens, because that route is assumed to have caused them. */
-  endFailures: () => void
+  /** Clears the `failures` of the integrations that use a route. Called when that route was closed, and has opened. */
+  endFailures: (route: ServerRoute) => void
   tester: RouteTester
   clock: Clock
 }>
@@ -136,7 +136,7 @@ export class ReceiverCheck {
     }
 
     this.#openMs.set(key, clock.monotonicMs())
-    if (this.#closed.delete(key)) endFailures()
+    if (this.#closed.delete(key)) endFailures(route)
     return true
   }
 }

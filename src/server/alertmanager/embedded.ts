@@ -1,8 +1,7 @@
 // The Alertmanager inside `promhive serve`. It has its own address, files and metrics, and gets alerts by function
 // calls.
-import type { ServerRoute } from '../../core/model/net/server-route.ts'
 import type { Disk } from '../../core/ports/disk.ts'
-import { receiverRoutes } from '../../alerting/alertmanager/receivers/addresses.ts'
+import { receiverRoutes, type ReceiverRoute } from '../../alerting/alertmanager/receivers/addresses.ts'
 import { Destinations } from '../../alerting/alertmanager/receivers/destinations.ts'
 import type { Handler } from '../../web/api/edge/routes.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -28,7 +27,7 @@ export type EmbeddedAlertmanager = Readonly<{
   /** Null before the start. */
   running: () => Alertmanager | null
   /** The servers to which the receivers connect. These are network routes, unrelated to the routes of alerts. */
-  receiverRoutes: (disk: Disk) => ServerRoute[]
+  receiverRoutes: (disk: Disk) => ReceiverRoute[]
   reload: () => Promise<void>
   reloadZones: () => Promise<void>
   stop: () => Promise<void>

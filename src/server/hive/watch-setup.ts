@@ -1,7 +1,7 @@
 // Connects the checks of src/replication/setup/ to the settings and the Alertmanager of this server.
 // They warn if the nodes of a hive are set up differently, for example if only some can connect to a receiver.
 import { decodeText } from '../../core/base/text-file.ts'
-import { routeOfUrl } from '../../core/model/net/server-route.ts'
+import { routeOfUrl, type ServerRoute } from '../../core/model/net/server-route.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import type { RouteTester } from '../../core/ports/route-tester.ts'
@@ -17,6 +17,7 @@ export async function watchSetup(
   deps: WatchDependencies,
 ): Promise<{ warnings: SetupWarnings; receivers: ReceiverCheck }> {
   const { settings, alertmanager, disk } = deps
+  const receiverRoutes = () => alertmanager?.receiverRoutes(disk) ?? []
 
   // The network routes to test: to Alertmanagers, to receivers of notifications, and to the remote storages whose
   // reachability depends on the machine, because they use a loopback address or a proxy from the environment
@@ -28,12 +29,15 @@ export async function watchSetup(
     const servers = [...deps.discovered().alertmanagers, ...storages]
     return [
       ...servers.flatMap(({ url, http }) => routeOfUrl(url, http) ?? []),
-      ...(alertmanager?.receiverRoutes(disk) ?? []),
+      ...receiverRoutes().map(({ route }) => route),
     ]
   }
 
   const failures = () => alertmanager?.running()?.deliveries.ownFailures() ?? []
-  const endFailures = () => alertmanager?.running()?.deliveries.endOwnFailures()
+  const endFailures = (opened: ServerRoute): void => {
+    const integrations = receiverRoutes().filter(({ route }) => JSON.stringify(route) === JSON.stringify(opened))
+    alertmanager?.running()?.deliveries.endOwnFailures(integrations)
+  }
   const receivers = new ReceiverCheck({ ...deps, routes, failures, endFailures })
   const isBucketDirectory = await hasFilesystemBucket(settings, disk)
   return { warnings: new SetupWarnings({ ...deps, receivers, isBucketDirectory }), receivers }

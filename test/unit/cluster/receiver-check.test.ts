@@ -40,11 +40,24 @@ function checkWith(closed, { yaml = text, environment = {}, failures = [] } = {}
   const configOf = (yaml) => parseAlertmanagerConfig(yaml, 'a.yml').config
   const alertmanager = { config: configOf(yaml), saved: new Map([['team', configOf(savedText)]]) }
   const disk = { read: () => utf8Bytes('http://[::1]:2525/secret\r\n') }
-  const routes = () => receiverRoutes(alertmanager, new Destinations(['http://127.0.0.1:9093']), disk)
-  const endFailures = () => void failures.splice(0)
+  const named = () => receiverRoutes(alertmanager, new Destinations(['http://127.0.0.1:9093']), disk)
+  const routes = () => named().map(({ route }) => route)
+  const reopened = []
+  const endFailures = (route) => void (reopened.push(printAddress(route.server)), failures.splice(0))
   const check = new ReceiverCheck({ routes, failures: () => failures, endFailures, tester: { proxyOf, isOpen }, clock })
-  return { check, clock, dialed }
+  return { check, clock, dialed, named, reopened }
 }
+
+it('names the integration of each route', () => {
+  const routes = checkWith(new Set()).named()
+  expect(routes.map((one) => [one.owner, one.receiver, one.integration, one.route.server.port])).toEqual([
+    [null, 'mail', 'email[0]', 25],
+    [null, 'hooks', 'webhook[0]', 443],
+    [null, 'hooks', 'webhook[1]', 2525],
+    [null, 'hooks', 'webhook[2]', 2],
+    ['team', 'team', 'webhook[0]', 9093],
+  ])
+})
 
 it('lists the servers in use that accept connections', async () => {
   const { check, dialed } = checkWith(new Set(['127.0.0.1:9093']))
@@ -129,7 +142,7 @@ it.each([
 ])('a failed delivery because of $cause is reported until it is outdated', async ({ endsAfterMs, ...row }) => {
   const closed = new Set(row.closed)
   const failure = { name: 'hooks/webhook[0]', isDeliveredByOthers: true }
-  const { check, clock, dialed } = checkWith(closed, { failures: [{ ...failure, sinceMs: 0, atMs: 1_000 }] })
+  const { check, clock, dialed, reopened } = checkWith(closed, { failures: [{ ...failure, sinceMs: 0, atMs: 1_000 }] })
   await clock.advance(5_000)
   await check.poll()
   const failingReceivers = [{ ...failure, failedSecondsAgo: 4 }]
@@ -138,7 +151,7 @@ it.each([
   closed.clear()
   dialed.length = 0
   await check.poll()
-  expect(dialed).toEqual(row.closed)
+  expect([dialed, reopened]).toEqual([row.closed, row.closed])
   await clock.advance(endsAfterMs)
   expect(check.status).toEqual({ unreachableReceivers: [] })
 })

@@ -51,9 +51,10 @@ export type KeptDeliveries = Readonly<{
   ownFailure?: OwnFailure | undefined
 }>
 
+type IntegrationName = Pick<IntegrationDeliveries, 'owner' | 'receiver' | 'integration'>
+
 /** An integration of a running configuration. */
-type Configured = Pick<IntegrationDeliveries, 'owner' | 'receiver' | 'integration'> &
-  Readonly<{ key: string; digest: number | null }>
+type Configured = IntegrationName & Readonly<{ key: string; digest: number | null }>
 
 /**
  * The maximum number of records for integrations that this node does not have. They are kept because this node may
@@ -114,8 +115,8 @@ export class DeliveryLog implements GossipedState {
     })
   }
 
-  endOwnFailures(): void {
-    for (const key of this.#kept.keys()) this.#ownFailures.end(key)
+  endOwnFailures(integrations: readonly IntegrationName[]): void {
+    for (const one of integrations) this.#ownFailures.end(keyOf(one))
   }
 
   /** Covers only the main configuration. The names of receivers that users have saved may belong to tenants. */
@@ -138,7 +139,7 @@ export class DeliveryLog implements GossipedState {
     for (const [receiver, integrations] of receivers) {
       for (const one of integrations) {
         const integration = `${one.integration}[${one.index}]`
-        const key = JSON.stringify([owner, receiver, integration])
+        const key = keyOf({ owner, receiver, integration })
         const configured = { key, owner, receiver, integration, digest: one.settingsDigest ?? null }
         all.set(key, configured)
         this.#byReceiver.set(one, configured)
@@ -181,9 +182,11 @@ export class DeliveryLog implements GossipedState {
       succeeded: ({ isTest } = { isTest: false }) => {
         const current = this.#current(receiver)
         if (current === null) return
+        const atMs = this.#clock.nowMs()
         const isRecovery = this.#ownFailures.get(current.key) !== undefined
         this.#ownFailures.end(current.key)
-        this.#publish(current.key, afterSuccess(current.record, { atMs: this.#clock.nowMs(), isTest, isRecovery }))
+        const success = { atMs, isTest, ...(isRecovery && { recoveredMs: atMs }) }
+        this.#publish(current.key, afterSuccess(current.record, success))
       },
       failed: (message, { hasGivenUp } = { hasGivenUp: false }) => {
         const current = this.#current(receiver)
@@ -264,6 +267,10 @@ export class DeliveryLog implements GossipedState {
       if (ownFailure !== undefined) this.#ownFailures.restore(key, ownFailure)
     }
   }
+}
+
+function keyOf({ owner, receiver, integration }: IntegrationName): string {
+  return JSON.stringify([owner, receiver, integration])
 }
 
 function encodeRecords(records: readonly (readonly [string, DeliveryRecord])[]): Uint8Array {

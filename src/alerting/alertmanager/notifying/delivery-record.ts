@@ -9,8 +9,11 @@
 
 export type Success = Readonly<{ atMs: number; isTest: boolean }>
 
-/** `isRecovery`: the previous attempt of the same node had failed. */
-type SharedSuccess = Success & Readonly<{ isRecovery?: boolean }>
+/**
+ * `recoveredMs`: when a node last succeeded after its own attempt had failed. Later successes keep it, for the nodes
+ * that were down at that time.
+ */
+type SharedSuccess = Success & Readonly<{ recoveredMs?: number }>
 
 export type Failure = Readonly<{
   /** `sinceMs` is the time of the first failed attempt, and `atMs` that of the last. */
@@ -45,7 +48,7 @@ function nextOrder({ failure, clearedOrder }: DeliveryRecord, nowMs: number): nu
 
 export function afterSuccess(record: DeliveryRecord, success: SharedSuccess): DeliveryRecord {
   const order = nextOrder(record, success.atMs)
-  return { success: { ...success, order }, failure: null, clearedOrder: order }
+  return { success: { ...record.success, ...success, order }, failure: null, clearedOrder: order }
 }
 
 export function afterChange(record: DeliveryRecord, nowMs: number): DeliveryRecord {

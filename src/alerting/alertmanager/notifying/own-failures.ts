@@ -50,7 +50,7 @@ export class OwnFailures {
     if (failure !== null && failure.atMs > own.atMs) {
       this.#failures.set(key, { ...own, hasPeerFailed: true })
       this.#onChange()
-    } else if (own.hasPeerFailed && success?.isRecovery === true && success.atMs > own.sinceMs) this.end(key)
+    } else if (own.hasPeerFailed && (success?.recoveredMs ?? -Infinity) > own.sinceMs) this.end(key)
   }
 
   end(key: string): void {

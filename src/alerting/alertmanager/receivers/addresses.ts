@@ -7,6 +7,7 @@ import { directRoute, routeOfUrl, type ServerRoute } from '../../../core/model/n
 import type { Disk } from '../../../core/ports/disk.ts'
 import { toHttpClientOptions } from '../../../core/schema/http-client.ts'
 import type { RouteOptions } from '../routing/route.ts'
+import type { ConfigOwner } from '../routing/tenancy.ts'
 import type { Destinations } from './destinations.ts'
 import { namedIntegrations, type AnyEntry } from './integrations.ts'
 import { pushoverUrl } from './integrations/pushover.ts'
@@ -19,10 +20,17 @@ type Entry = AnyEntry & Readonly<Partial<Record<UrlKey, string | Secret> & Recor
 type ReadText = (path: string) => string
 
 export function entriesOf(receiver: ReceiverOptions): Entry[] {
-  return namedIntegrations.flatMap(([name]) => receiver[`${name}_configs` as keyof ReceiverOptions] as readonly Entry[])
+  return namedIntegrations.flatMap(([name]) => entriesNamed(receiver, name))
+}
+
+function entriesNamed(receiver: ReceiverOptions, name: string): readonly Entry[] {
+  return receiver[`${name}_configs` as keyof ReceiverOptions] as readonly Entry[]
 }
 
 type Routing = Readonly<{ route: RouteOptions; receivers: readonly ReceiverOptions[] }>
+
+/** A route, and the integration that uses it. `integration` is a name such as `slack[0]`. */
+export type ReceiverRoute = Readonly<{ owner: ConfigOwner; receiver: string; integration: string; route: ServerRoute }>
 
 /**
  * The servers of the receivers in an Alertmanager's configuration file, and in the configurations that users have
@@ -33,31 +41,38 @@ export function receiverRoutes(
   { config, saved }: Readonly<{ config: Routing; saved: ReadonlyMap<string, Routing> }>,
   destinations: Destinations,
   disk: Pick<Disk, 'read'>,
-): ServerRoute[] {
-  const ofFile = serverRoutesOf(config, (path) => ifUsable(() => decodeText(disk.read(path))) ?? '')
+): ReceiverRoute[] {
+  const ofFile = serverRoutesOf(null, config, (path) => ifUsable(() => decodeText(disk.read(path))) ?? '')
   // Saved receivers may read no files, and may connect only to the allowed destinations
-  const ofSaved = [...saved.values()].flatMap((one) => serverRoutesOf(one, () => ''))
+  const ofSaved = [...saved].flatMap(([owner, one]) => serverRoutesOf(owner, one, () => ''))
   const isAllowed = ({ server, proxy: { proxyUrl } }: ServerRoute): boolean => {
     const proxy = routeOfUrl(proxyUrl ?? '', {})?.server ?? []
     return [server, proxy].flat().every((address) => destinations.allowsServer(printAddress(address)))
   }
-  return [...ofFile, ...ofSaved.filter(isAllowed)]
+  return [...ofFile, ...ofSaved.filter(({ route }) => isAllowed(route))]
 }
 
-function serverRoutesOf({ route, receivers }: Routing, readText: ReadText): ServerRoute[] {
-  const used = new Set(receiversOf(route))
+function serverRoutesOf(owner: ConfigOwner, { route: tree, receivers }: Routing, readText: ReadText): ReceiverRoute[] {
+  const used = new Set(receiversOf(tree))
   return receivers
     .filter(({ name }) => used.has(name))
-    .flatMap((receiver) => {
-      const mailServers = receiver.email_configs.flatMap(({ smarthost }) => parseAddress(smarthost) ?? [])
-      // Pushover's `url` is a link in its message
-      const entries = entriesOf({ ...receiver, pushover_configs: [] })
-      return [
-        ...mailServers.map(directRoute),
-        ...entries.flatMap((entry) => routesOfEntry(entry, urlsOf(entry, readText))),
-        ...receiver.pushover_configs.flatMap((entry) => routesOfEntry(entry, [pushoverUrl])),
-      ]
-    })
+    .flatMap((receiver) =>
+      namedIntegrations.flatMap(([name]) =>
+        routesByEntry(receiver, name, readText).flatMap((routes, index) =>
+          routes.map((route) => ({ owner, receiver: receiver.name, integration: `${name}[${index}]`, route })),
+        ),
+      ),
+    )
+}
+
+/** The routes of each entry in a receiver's `‹name›_configs`. */
+function routesByEntry(receiver: ReceiverOptions, name: string, readText: ReadText): ServerRoute[][] {
+  if (name === 'email')
+    return receiver.email_configs.map(({ smarthost }) => [parseAddress(smarthost) ?? []].flat().map(directRoute))
+
+  // Pushover's `url` is a link in its message
+  const urlsOfEntry = (entry: Entry): string[] => (name === 'pushover' ? [pushoverUrl] : urlsOf(entry, readText))
+  return entriesNamed(receiver, name).map((entry) => routesOfEntry(entry, urlsOfEntry(entry)))
 }
 
 function routesOfEntry({ http_config }: AnyEntry, urls: readonly string[]): ServerRoute[] {

@@ -95,11 +95,32 @@ test('two nodes that the receiver refuses keep their failures when a third one d
   expect([a, b, c].map(({ log }) => log.ownFailures())).toMatchObject([failures, failures, []])
 })
 
+test('a node that has missed the recovery of the receiver learns of it from later successes', async () => {
+  const a = node()
+  const b = node(a.clock)
+  for (const attempt of [a.refuse, b.refuse]) {
+    await a.clock.advance(15_000)
+    attempt()
+    exchange(a, b)
+  }
+  b.log.begin(b.receiver).succeeded()
+  b.log.begin(b.receiver).succeeded()
+  exchange(a, b)
+  expect(a.log.ownFailures()).toEqual([])
+})
+
+test('a failure stays when the route of another integration opens', () => {
+  const { log, refuse } = node()
+  refuse()
+  log.endOwnFailures([{ owner: null, receiver: 'team', integration: 'slack[0]' }])
+  expect(log.ownFailures()).toMatchObject([{ name: 'team/webhook[0]' }])
+})
+
 test('a failure that has ended because a route has opened does not return at a restart', async () => {
   const { clock, disk, log, file, refuse } = node()
   refuse()
   await clock.advance(60_000)
-  log.endOwnFailures()
+  log.endOwnFailures([{ owner: null, receiver: 'team', integration: 'webhook[0]' }])
   file.close()
   expect(node(clock, disk).log.ownFailures()).toEqual([])
 })
