@@ -47,7 +47,7 @@ export async function runOnNewerNode(isLaunched) {
     )
     process.exit(2)
   }
-  // The channel closes when this process is killed, so that the program notices it
+  // The IPC channel closes when this process is killed. The child then ends itself too: see promhive.js
   const child = spawn(found, process.argv.slice(1), {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
     env: { ...process.env, ...missingSettings(process.env, process.argv[2]), PROMHIVE_LAUNCHED: '1' },

@@ -7,7 +7,8 @@ import { detachFirstBuffer } from '../core/ports/node/detached-buffers.js'
 import { setLightFlags } from '../core/ports/node/heap-flags.js'
 import { loadProgram } from '../core/ports/node/load-built.js'
 
-// Not imported, here and in the modules above, because an import of node:fs also loads streams, for its exports
+// This file and the modules above avoid `import` of built-in modules: importing node:fs evaluates all of its exports,
+// which also loads Node's streams
 const { existsSync } = process.getBuiltinModule('node:fs')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
 
@@ -16,8 +17,8 @@ detachFirstBuffer()
 const [command = 'serve', ...rest] = process.argv.slice(2)
 if (command === 'alertmanager') setLightFlags()
 
-// Without a handler, SIGHUP would end the program. The handler has nothing to do, because the configuration is read
-// later
+// Without a handler, an early SIGHUP would end the program. No reload is needed yet, because the configuration has not
+// been read
 if (isServe) process.on('SIGHUP', () => {})
 // The clock's timers do not keep a process alive, and a start may wait for one before it has a worker or a socket
 if (isServe || command === 'try' || command === 'alertmanager' || command === 'pushgateway')

@@ -10,8 +10,8 @@ if (isNewEnough(process.versions.node)) applyMemorySettings()
 // end for the others
 for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM']) process.on(signal, () => {})
 
-// The kernel discards a signal for process 1 of a container unless it has a handler. So until a command has its own,
-// end as others would
+// The kernel discards a signal for process 1 of a container unless it has a handler. So until a command installs its
+// own handler, exit with the code that the signal's default action would give
 if (process.pid === 1) {
   for (const [signal, exitCode] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
     process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(exitCode))

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { ifUsable } from '../../core/base/file-errors.ts'
 import { startFile } from './start-file.ts'
 
-/** What to do in a directory that lacks the file with the flags. Null unless such a release has set it up. */
+/** Advice for a directory that an earlier release has set up without `startFile`. Null for any other directory. */
 export function olderSetupAdvice(directory: string): string | null {
   if (existsSync(join(directory, startFile))) return null
 

@@ -1,5 +1,5 @@
-// Gives Promhive's unit the dependencies of the old units: what starts with it and before it, and who hears of its
-// failure.
+// Gives Promhive's systemd unit the dependencies of the units that `promhive migrate` replaces: the units that start
+// with it or before it, and the units that start when it fails (OnFailure=).
 import { ownUnit } from './plan.ts'
 import type { RunningService } from './running-services.ts'
 
@@ -7,7 +7,10 @@ type Unit = Pick<RunningService, 'unit' | 'properties' | 'directives'>
 
 export const dependencyDirectives = ['After', 'OnFailure', 'Requires', 'RequiresMountsFor', 'Wants']
 
-/** Promhive's unit restarts for ever. But systemd before 254 runs OnFailure= only when it has stopped trying. */
+/**
+ * By default, systemd restarts Promhive's unit for ever. But before version 254, it starts the OnFailure= units only
+ * after it has given up restarting, so an inherited OnFailure= needs this limit.
+ */
 const startLimit = [
   '# After five starts within this time, systemd stops restarting Promhive',
   'StartLimitIntervalSec=60',
@@ -66,7 +69,10 @@ function dependenciesOf(unit: Unit, name: string): string[] {
   return [...valuesOf(unit, name).flatMap(wordsOf), ...linked.filter((target) => target.endsWith('.service'))]
 }
 
-/** Keeps specifiers, so that `notify@%n.service` names Promhive's unit. Only %i would be empty there. */
+/**
+ * The values of a directive. Specifiers stay unexpanded, so that `notify@%n.service` will name Promhive's unit. The
+ * exception is %i, the instance name, which would be empty in Promhive's unit.
+ */
 function valuesOf({ unit, directives }: Unit, name: string): string[] {
   const instance = /@(.*)\.service$/.exec(unit)?.[1] ?? ''
   return (directives.get(name) ?? []).map((value) => value.replaceAll('%i', () => instance))

@@ -4,7 +4,7 @@
 /** The values of each directive, in the order of their lines. Specifiers such as %n are not expanded. */
 export type Directives = ReadonlyMap<string, readonly string[]>
 
-/** An empty value clears the earlier ones, except for these. */
+/** An empty value clears the earlier values of a directive, except for these dependency directives. */
 const dependency = /^(After|Before|OnFailure|Requires|RequiresMountsFor|Wants)$/
 
 export function parseUnitFile(text: string): Directives {

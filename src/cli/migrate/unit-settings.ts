@@ -15,7 +15,7 @@ export const dropInFile = `/etc/systemd/system/${ownUnit}.d/migration.conf`
 
 type Unit = Pick<RunningService, 'unit' | 'properties' | 'directives' | 'environment'>
 
-/** These change which files or networks the program sees, or run something that it may rely on. */
+/** Settings that change which files or networks the program sees, or that run a command which it may rely on. */
 const unsupportedSettings = [
   'BindPaths',
   'BindReadOnlyPaths',
@@ -37,7 +37,7 @@ const dependents = ['BoundBy', 'ConsistsOf', 'RequiredBy', 'TriggeredBy', 'Uphel
 /** Settings whose values are copied from all old units to Promhive's unit. */
 const inheritedLists = ['AmbientCapabilities', 'IPAddressAllow', 'IPAddressDeny']
 
-/** The directives whose effect Promhive's unit has too, and those without any. The plan names all others. */
+/** Directives that are carried over to Promhive's unit, or that have no effect. The plan lists others as dropped. */
 const keptDirectives = new Set([
   ...dependencyDirectives,
   ...inheritedLists,
@@ -137,9 +137,9 @@ type NewService = Readonly<{
   account: Account
   /** The arguments of `promhive serve`. */
   words: readonly string[]
-  /** For its data and logs. */
+  /** The directories of the service's data and logs. */
   writableDirectories: readonly string[]
-  /** They run as root before each start, and may fail. */
+  /** Commands that run as root before each start of the service. Their failure is ignored. */
   commands: readonly (readonly string[])[]
 }>
 

@@ -219,7 +219,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   if (configFiles.usesCopy()) void server.reload().catch(() => {})
 
   const onStarted = (): void => {
-    // Only now, because a recovery may take any time
+    // Stalls are watched only after the start, because the recovery of the storage may take any length of time
     const timeoutMs = settings.flags['process.stall-timeout']
     if (timeoutMs > 0)
       compute.watchStalls({ timeoutMs, recordPath: stallRecordPath(settings.dataDirectory), logFormat })

@@ -45,10 +45,11 @@ export function startOf(given: readonly string[], directory: string): Start {
 
   const argv = withOverrides(flagsIn(text), given)
   const parsed = parseServeFlags(argv, { program: 'promhive start', version: '' })
-  // `serve` reports what is wrong with them
+  // If the flags are invalid, `serve` parses them again and reports the error
   if (parsed.kind !== 'flags') return { kind: 'serve', argv }
 
-  // `init` has chosen these flags for an address that only this machine reaches. The address may have changed since
+  // `init` has enabled the `writingFlags` for an address that only this machine reaches. Refuse them if the server has
+  // since become reachable by others without a login, unless they are given on the command line
   const ofFile = writingFlags.filter((name) => parsed.flags[name] && !given.some((word) => flagName(word) === name))
   if (ofFile.length === 0 || isPrivate(parsed.flags) || needsLogin(parsed.flags)) return { kind: 'serve', argv }
 
@@ -63,7 +64,7 @@ export function startOf(given: readonly string[], directory: string): Start {
 
 const readIfPresent = (path: string): string | null => unlessAbsent(() => readFileSync(path, 'utf8'))
 
-/** An external URL on another host means that a proxy passes on requests. */
+/** Whether only this machine can reach the server. An external URL on another host means that a proxy exposes it. */
 function isPrivate(flags: ServeFlags): boolean {
   const externalHost = URL.parse(flags['web.external-url'])?.hostname ?? 'localhost'
   return [...flags['web.listen-address'], `${externalHost}:`].every(isLoopback)

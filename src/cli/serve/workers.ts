@@ -1,4 +1,4 @@
-// What the flags and the machine say about the number of storage workers.
+// Chooses the number of storage worker threads, from the flags and from the machine's cores and memory.
 import { workersWithin } from '../../core/base/memory/memory-budget.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { budgetOf, type Settings } from '../../server/prometheus/settings.ts'

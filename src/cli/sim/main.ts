@@ -1,5 +1,6 @@
 // `promhive sim`: simulates whole hives in virtual time, from a seed or a script.
-// Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
+// It checks the hive's guarantees, which are called promises here. Exit codes: 0 if all were kept; 1 if one was broken,
+// or if the command line is invalid.
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
 import { messageOf } from '../../core/base/errors.ts'
@@ -145,7 +146,7 @@ function* plansOf({
   }
 }
 
-/** The flags that a repetition of a run needs. */
+/** The command-line flags that reproduce a run. */
 function flagsOf({ hours, natsAway, sending, large, joined, script }: Options): string {
   if (joined) return ' --joined'
   if (script !== undefined) return ` --script ${script.path}`

@@ -37,7 +37,8 @@ export function checkCommand(io: ToolIo, ended: (code: number) => void): Command
     .exitOverride()
     .showHelpAfterError('Try --help.')
     .action(async () => {
-      // The result for the service would be taken for that of this directory
+      // If an older release has set up this directory, do not fall back to the service: the user would mistake the
+      // service's result for that of the directory
       const advice = olderSetupAdvice('.')
       if (advice !== null) throw new PromhiveError('NOT_FOUND', `cannot use ${startFile}: ${advice}`)
 

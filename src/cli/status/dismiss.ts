@@ -36,7 +36,7 @@ export async function dismiss(ids: readonly string[], flags: DismissFlags, io: T
 
     let entries = await ofJob()
     if (entries.length === 0) throw new PromhiveError('NOT_FOUND', `no blind spot has the job ${quote(job)}`)
-    // The list has a limit, so more entries may follow
+    // The server returns a limited number of entries, so ask again until none of the job is left
     for (; entries.length > 0; entries = await ofJob()) for (const { id } of entries) await dismissOne(id)
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot dismiss: ${messageOf(thrown)}`, {}, thrown)

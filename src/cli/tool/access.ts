@@ -1,4 +1,4 @@
-// `token` and `check access`.
+// `promhive tool token` generates a token for the access file, and `promhive tool check access` validates that file.
 import { hash, randomBytes } from 'node:crypto'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'

@@ -1,5 +1,5 @@
-// Merges what the nodes store besides samples, for a backup. One node's state would not do: it may have missed changes,
-// or run no Alertmanager or Pushgateway.
+// Merges the state that the nodes store besides samples, for a backup. The state of a single node is not enough: that
+// node may have missed changes, or run no Alertmanager or Pushgateway.
 import {
   entryFiles,
   incidentsFile,
@@ -16,7 +16,7 @@ import { groupKey } from '../../ingest/pushgateway/grouping.ts'
 import { readVersionedGroups, writeGroups } from '../../ingest/pushgateway/persistence.ts'
 import { mergeGroups, type VersionedGroup } from '../../ingest/pushgateway/versions.ts'
 
-/** @param parts the directories with the files of each node, which this may change. */
+/** @param parts one directory for each node, with its downloaded files. Files may be moved out of them. */
 export function mergeState(disk: Disk, parts: readonly string[], to: string): void {
   const existing = (path: string): string[] => parts.map((part) => `${part}/${path}`).filter((one) => disk.exists(one))
   const mergeFile = (file: string, merge: (contents: readonly Uint8Array[]) => Uint8Array): void => {
@@ -28,7 +28,7 @@ export function mergeState(disk: Disk, parts: readonly string[], to: string): vo
   for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
   mergeFile(targetOwnersFile, ([first]) => first!)
-  // All nodes have the same one
+  // All nodes have the same origin file, so the first copy is taken
   const [origin] = existing(originFile)
   if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${to}/${originFile}`))
   for (const kind of Object.values(documentKinds))

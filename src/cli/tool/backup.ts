@@ -32,7 +32,8 @@ export async function backUp(destination: string, deps: BackupDependencies): Pro
     return await backUpOnce(destination, deps)
   } catch (thrown) {
     if (damagedFileOf(thrown) === null) throw thrown
-    // The node did not know that its block is damaged. Servers before 0.3.0 cannot repair it.
+    // A node has sent a block without knowing that it is damaged. Have the server verify and repair its blocks, then
+    // try again. Servers before 0.3.0 cannot do that, and the original error is thrown.
     await verify(deps.client).catch(() => Promise.reject(thrown as Error))
     return backUpOnce(destination, deps)
   }
@@ -75,7 +76,7 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Writ
 
 /**
  * Lets `write` fill an empty directory. After an error it is empty, so that it cannot be taken for a complete one.
- * @param action for the error message.
+ * @param action the verb for the error message.
  */
 export async function fillDirectory<T>(
   disk: Disk,
@@ -84,7 +85,8 @@ export async function fillDirectory<T>(
   write: (to: string) => Promise<T>,
 ): Promise<T> {
   const directory = resolve(destination)
-  // The destination may be a mount point, which cannot be renamed, and has `lost+found`
+  // Files are written to a subdirectory, and moved up at the end. The destination itself cannot be replaced by a
+  // rename, because it may be a mount point, which also has `lost+found`
   const incomplete = `${directory}/incomplete`
   if (disk.list(directory).some((name) => name !== 'lost+found' && name !== 'incomplete'))
     throw new PromhiveError('BAD_REQUEST', `cannot ${action} to ${destination}: it is not empty`)

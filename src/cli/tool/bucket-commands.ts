@@ -11,6 +11,7 @@ import type { UploadFlags } from './bucket-upload.ts'
 import { gatherPairs, readDuration, type Verb } from './command-line.ts'
 import { bucketPorts, progressBar, type ToolIo } from './tool-io.ts'
 
+/** `of` is the module bucket.ts, which is loaded only when a bucket command runs. */
 type BucketTool = OpenedBucket & Readonly<{ of: typeof BucketVerbs }>
 
 function labelsOption(name: string, about: string): Option {

@@ -9,7 +9,7 @@ import type { ToolIo } from './tool-io.ts'
 
 export function chartValues(file: string, io: ToolIo): number {
   const { values, lost } = convertValues(readValues(decodeText(io.readFile(file)), file), actedOnFlags)
-  // A line break in a key would end the comment
+  // A line break in a key would end the YAML comment that is printed here
   const comments = lost.map(({ path, why }) => `#   ${path}: ${why}`.replace(/[\p{Cc}\u2028\u2029]+/gu, ' '))
   if (lost.length > 0) io.print(['# Not taken over:', ...comments].join('\n'))
   io.write(printValues(values))

@@ -1,4 +1,4 @@
-// What the commands of `promhive tool` are declared with: shared flags, and parsers of their values.
+// Helpers for declaring the commands of `promhive tool`: shared flags, and parsers of their values.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { readGoDuration } from '../../core/model/go-duration.ts'
 import { parseDuration } from '../../core/model/duration.ts'

@@ -68,7 +68,7 @@ export async function debug(
   async function get(url: string): Promise<Uint8Array> {
     try {
       const { status, body } = await client.request({ method: 'GET', url, timeoutMs, bodyBytesMax })
-      // Profiles are checked by their content, and an archive is useful without a trace
+      // Other statuses are not errors here: profiles are validated by their content, and the trace is optional
       if (status === 401 || status === 403 || (status !== 200 && url.endsWith('/metrics')))
         throw new Error(`status ${status}: ${Buffer.from(body).toString().trim().slice(0, 500)}`)
       return body

@@ -87,7 +87,7 @@ async function run(
     return exitCode
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode
-    // Errors of files are not bugs
+    // A PromhiveError or a failed system call is reported by its message. Any other error is a bug, and keeps its stack
     if (!(thrown instanceof PromhiveError) && !(thrown instanceof Error && 'syscall' in thrown)) throw thrown
     io.printError(messageOf(thrown))
     return exitCodes.failure

@@ -1,9 +1,9 @@
-/** Reports the progress of long work. The text is made only if it is printed. */
+/** Reports the progress of long work. `report` is called only if its text will be printed. */
 export type Progress = (report: () => string) => void
 
 export const noProgress: Progress = () => {}
 
-/** Prints a line at most once in `everyMs`, and the first one after this time. */
+/** Prints at most one line every `everyMs`. Prints nothing during the first `everyMs`. */
 export function progressEvery(everyMs: number, nowMs: () => number, print: (line: string) => void): Progress {
   let nextMs = nowMs() + everyMs
   return (report) => {

@@ -129,7 +129,7 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
 
 type Metric = WireSeries['metric']
 type Histogram = NonNullable<WireSeries['histogram']>
-/** Columns are only for Promhive's own pages. */
+/** The result type `columns` is requested only by Promhive's web UI. */
 type Result = Exclude<QueryData, { resultType: 'columns' }>
 
 function promqlText(kind: QueryRequest['kind'], data: unknown): string {
@@ -210,6 +210,7 @@ function histogramText([time, { count, sum, buckets = [] }]: Histogram): string 
   return `Count: ${fixed(count)}, Sum: ${fixed(sum)}, Buckets: [${buckets.map(bucketText).join(' ')}] @[${formatFloatF(time)}]`
 }
 
+/** `boundaries` says which edges belong to the bucket: 0 the upper, 1 the lower, 2 neither, 3 both. */
 function bucketText([boundaries, lower, upper, count]: WireBucket): string {
   const edge = (text: string): string => formatFloatG(parseGoFloat(text) ?? NaN)
   const open = boundaries === 1 || boundaries === 3 ? '[' : '('

@@ -52,6 +52,7 @@ export async function restoreBackup(
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
     recordRestoredBlocks(disk, directory)
 
+    // The alerting state of an old backup is outdated: make repeated notifications due, and end acknowledgements
     const takenMs = largest(blocks.map((name) => readMeta(disk, `${directory}/${name}`).maxTime))
     if (blocks.length > 0 && deps.nowMs - takenMs > recentMs) {
       makeRepeatsDue(disk, `${directory}/alertmanager/nflog`)

@@ -1,13 +1,13 @@
 // Escapes control characters in text for a terminal. Labels, annotations and comments come from outside, and could
 // otherwise rewrite the screen or set the clipboard. Also formats sizes.
 
-/** This form is also valid within a string of JSON. */
+/** Escapes a character as `\uXXXX`, which is also valid inside a JSON string. */
 const escapeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 
-/** For a cell of a table, or another part of one line. */
+/** Escapes text that must stay on one line, such as a table cell. Tabs and line ends become spaces. */
 export const oneLine = (text: string): string => text.replace(/[\t\r\n]/g, ' ').replace(/\p{Cc}/gu, escapeOf)
 
-/** Keeps tabs, line ends, and the colours of json-difference.ts. */
+/** Escapes control characters, except for tabs, line ends, and the colour codes that json-difference.ts prints. */
 export const forTerminal = (text: string): string =>
   // oxlint-disable-next-line no-control-regex
   text.replace(/(?![\t\n]|\r\n|\x1b\[0(?:;3[123])?m)\p{Cc}/gu, escapeOf)

@@ -1,5 +1,5 @@
-// What the command-line tools use of the outside world: buffered output, files, standard input, progress reports, and
-// the real adapters for clock, disk and network.
+// The I/O of the command-line tools: buffered output, files, standard input, progress reports, and the real adapters
+// for clock, disk and network.
 import { SharedWatches } from '../../ingest/discovery/kubernetes/shared.ts'
 import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nodePrograms } from '../../core/ports/node/programs.ts'

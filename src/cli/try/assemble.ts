@@ -46,8 +46,8 @@ import { workersOf } from '../serve/workers.ts'
 import type { TrialSettings } from './settings.ts'
 
 /**
- * Of the production Prometheus, `prometheus` is the API client, `samples` the remote-read client, and `facts` the
- * version and settings. `directory` is the trial's temporary one.
+ * Three fields concern the production Prometheus: `prometheus` is its API client, `samples` its remote-read client, and
+ * `facts` its version and settings. `directory` is the trial's temporary directory.
  */
 export type TrialSetup = TrialSettings &
   Pick<TrialDependencies, 'prometheus' | 'samples' | 'facts' | 'unknownFlags' | 'skippedJobs' | 'clock'> &

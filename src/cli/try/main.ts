@@ -23,7 +23,7 @@ const { clock } = toolPorts
 
 export async function trial(argv: readonly string[]): Promise<number> {
   nameSourcesInStacks()
-  // /debug/pprof/cmdline would show the passwords in URLs
+  // Drop the arguments after `try`, because /debug/pprof/cmdline would show the passwords in their URLs
   process.argv.length = 3
 
   try {
@@ -80,7 +80,7 @@ async function run(commandLine: CommandLine): Promise<void> {
 function handleSignals({ end, reload }: Readonly<{ end: () => void; reload: () => void }>): void {
   onShutdownSignal(end)
   process.on('SIGQUIT', end)
-  // A terminal sends this signal when it is closed
+  // On a terminal, SIGHUP means that the terminal was closed, so it ends the trial. Elsewhere it asks for a reload
   process.on('SIGHUP', process.stderr.isTTY ? end : reload)
 }
 

@@ -12,7 +12,7 @@ export class Terminal {
   readonly #url: string
   readonly #announced = new Set<string>()
 
-  /** @param url of the trial. */
+  /** @param url the address of the trial's server. */
   constructor(url: string) {
     this.#url = url
   }

@@ -1,4 +1,4 @@
-// Answers who loads the server, from the cost tables of all nodes.
+// The backend of the query costs API, which shows whose queries load the server. It merges the tables of all nodes.
 import { channels } from '../../../protocols/bus/control.ts'
 import type { CostEntry, CostTableName } from '../../../protocols/bus/query-costs.ts'
 import { PromhiveError } from '../../core/base/errors.ts'

@@ -1,12 +1,13 @@
-// Checks an expression of a dashboard without the values of its variables, to find other languages such as MetricsQL.
+// Checks whether a dashboard's expression is PromQL, and not another language such as MetricsQL. The values of its
+// variables are unknown, so each variable is replaced by a value that fits its position.
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { parseExpr } from '../../../promql/parse/parse.ts'
 
 const variable = /\$\{[^}]*\}|\[\[[\w:]+\]\]|\$\w+/g
 const strings = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/g
-/** Stands for a variable while its place is examined. */
+/** A placeholder for a variable, until a value is chosen for it. */
 const mark = '§'
-/** What a variable may be where its place does not tell: a metric, a number or a function. */
+/** The values to try where the position of a variable does not tell its kind: a metric, a number, a function. */
 const candidates = ['x', '1', 'sum']
 
 /** Returns null if the expression is PromQL for some likely values of its variables. */

@@ -1,5 +1,5 @@
-// `check retention`: the file of --storage.retention.file. `check service` also knows the general retention and the
-// rules that read the series.
+// `check retention`: validates a file for --storage.retention.file on its own. `check service` checks more, because it
+// also knows the general retention and the rules that read the series.
 import { readText } from '../../../config/config-files.ts'
 import { parseRetentionRules } from '../../../config/retention/rules-file.ts'
 import { printProblem, type ConfigProblem } from '../../../core/schema/problem.ts'

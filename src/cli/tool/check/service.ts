@@ -50,7 +50,8 @@ export function checkService(given: readonly string[], io: CheckIo, { isStrict =
     if (errors.length > 0) exitCode = exitCodes.failure
   }
 
-  // Outdated variables make a reload fail. Otherwise they are no error, because an upgrade checks before it restarts
+  // The running server may have outdated environment variables, which only a restart replaces. In a reload, which
+  // passes flags, that is a failure. Otherwise it is a warning, because an upgrade runs this check before it restarts
   const advice = restartAdvice(environment, used)
   if (advice === null) return exitCode
   io.printError(`${hasFlags ? 'FAILED' : 'WARNING'}: ${advice}`)

@@ -1,4 +1,4 @@
-// `check web-config`. Source: prometheus cmd/promtool.
+// `check web-config`: validates files for --web.config.file. Source: prometheus cmd/promtool.
 import { printProblem } from '../../../core/schema/problem.ts'
 import type { ConfigProblem } from '../../../core/schema/problem.ts'
 import { readText } from '../../../config/config-files.ts'

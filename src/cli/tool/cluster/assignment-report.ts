@@ -1,10 +1,10 @@
-// What `promhive cluster assign` prints. The hive accepts any instance, so this is where a typing error shows.
+// What `promhive cluster assign` prints. The hive accepts any instance name, so only this report reveals a typo.
 import { nodeLabelName } from '../../../../cluster/placement/work-item.ts'
 import type { AssignedTarget, AssignmentStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { findNode } from '../../../../protocols/http/node-states.ts'
 import { describeTargets } from '../../../replication/status/local-target-texts.ts'
 
-/** @param status the response to the order. */
+/** @param status the hive's response to the assignment request. */
 export function assignmentReport(
   status: AssignmentStatus,
   nameOrNumber: string,

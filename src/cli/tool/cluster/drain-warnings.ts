@@ -1,5 +1,6 @@
-// What `promhive cluster drain` says before it gives its order. It refuses only what would page for healthy targets,
-// and what one more command prevents. It asks only at a terminal, because scripts drain nodes too.
+// The checks and warnings of `promhive cluster drain`, before it sends its request. The command refuses a drain only if
+// that would raise alerts for healthy targets, and the user can prevent this with one more command. It asks for
+// confirmation only at a terminal, because scripts drain nodes too.
 import { isNamedAfter } from '../../../../cluster/placement/local-targets.ts'
 import type {
   ClusterNodeStatus,

@@ -1,5 +1,6 @@
-// `ok-to-stop` for a node before release 0.8, such as the one that is about to be upgraded. It cannot test the other
-// nodes, so the tool judges by its status pages. These say less, so the hive must also be settled.
+// `ok-to-stop` for a node before release 0.8, such as the one that is about to be upgraded. Such a node cannot test
+// the other nodes, so the tool decides from its status pages. They have less information, so the tool also requires
+// the hive to be settled.
 import {
   troubledNatsServers,
   type ClusterStatus,

@@ -46,6 +46,7 @@ export function analyzeTsdb(disk: Disk, path: string, options: AnalyzeOptions, p
       print(`${title}:`)
       printTop(items, options.limit, print)
     }
+    // Churn is the total time in which the series were absent from the block, in multiples of the block's range
     const churn = (uncovered: number): number => Math.floor(uncovered / rangeMs)
     list(
       'Label pairs most involved in churning',

@@ -7,8 +7,9 @@ import { formatFloatG } from '../../../core/model/number-text.ts'
 import { printDuration } from '../../../alerting/template/time.ts'
 
 const intervalMs = 30_000
-/** Number of scrapes of a group of series before the next group follows; then the number of series in a group. */
+/** The number of scrapes that each group of series writes in one round. */
 const roundScrapes = 100
+/** The number of series in a group, which stands for one target. */
 const groupSeries = 1000
 
 export type BenchOptions = Readonly<{ metrics: number; scrapes: number }>

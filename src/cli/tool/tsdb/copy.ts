@@ -9,7 +9,10 @@ const { disk } = toolPorts
 /** The user ids of two data directories. */
 type Owners = Readonly<{ source: number; target: number }>
 
-/** `mayLink` is for files that nobody changes in place. Files that take new space must fit into `room`. */
+/**
+ * `mayLink` says whether a file may be hard-linked, which is safe only if nobody changes it in place. Copies that take
+ * new space must fit into `room`.
+ */
 type CopyOptions = Readonly<{ room: Room; mayLink: (file: Stats) => boolean }>
 
 /** Copies a file, or a directory with its contents. Throws STORAGE_FULL before a file that does not fit. */
@@ -66,8 +69,8 @@ export function canShareFiles(from: string, to: string): boolean {
 type BlockCopy = Readonly<{ room: Room; name?: string; adjust?: (draft: string) => void }>
 
 /**
- * Copies a block between data directories, completely or not at all. Both programs replace the files of a block instead
- * of changing them, so they can share those that need no other owner.
+ * Copies a block between data directories, completely or not at all. Prometheus and Promhive never change the files of
+ * a block in place, so a file is hard-linked instead of copied, unless its copy needs a different owner.
  */
 export function copyBlock(ulid: string, from: string, to: string, { room, name = ulid, adjust }: BlockCopy): void {
   const draft = `${to}/${name}${creationSuffix}`

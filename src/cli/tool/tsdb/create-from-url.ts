@@ -85,7 +85,7 @@ async function importInFolder(context: Context): Promise<void> {
   makeDurableDirectory(disk, `${flags.dataDirectory}/${plan.folder}`)
   const dataDirectory = realpathSync(flags.dataDirectory)
   const directory = `${dataDirectory}/${plan.folder}`
-  // Leftovers are removed from the folder, so it must not lead elsewhere
+  // The import deletes leftover files from its folder, so the folder must not be a link to another place
   if (realpathSync(directory) !== directory) throw new PromhiveError('BAD_REQUEST', `${directory} is a symbolic link`)
 
   const lock = await lockFolder(directory, ports)
@@ -186,7 +186,7 @@ async function openReader(
 }
 
 function gunzip(pieces: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  // Errors reach the reader of the result
+  // The callback can ignore errors, because they also reach the reader of the returned stream
   return pipeline(Readable.from(pieces, { objectMode: false }), createGunzip({ chunkSize: 1 << 20 }), () => {})
 }
 

@@ -1,4 +1,5 @@
-// `tsdb analyze --estimate-dense`: what dense blocks would save, and which metrics and jobs take the most bytes.
+// `tsdb analyze --estimate-dense`: estimates the space that dense blocks, Promhive's own smaller block format, would
+// save, and lists the metrics and jobs that take the most bytes.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { unlessAbsent } from '../../../core/base/file-errors.ts'
 import { finishSteps } from '../../../core/base/steps.ts'

@@ -81,7 +81,9 @@ function denseNames(directory: string): string[] {
     .map(({ ulid }) => ulid)
 }
 
-/** A size limit that was enough for the dense blocks would now cost most of the history. */
+/**
+ * Exported blocks are larger than dense ones. With an unchanged size limit, retention could delete most of the history.
+ */
 function growthNotice(directory: string): string {
   const blocks = openAllBlocks(disk, directory, () => {})
   const bytes = blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)

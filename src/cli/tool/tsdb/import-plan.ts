@@ -54,8 +54,8 @@ export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): Im
   if (selectors.some(({ length }) => length === 0))
     throw new PromhiveError('BAD_REQUEST', '--match={} selects nothing: leave it out to import all series')
 
-  // Imports differ in their source, tenant and series, but not in their times. A token may be all that identifies a
-  // tenant. A user's password does not, and may change before an import is resumed
+  // An import is identified by its source, tenant and series, but not by its time range. A token is included, because
+  // it may be all that identifies a tenant. A password is not, because it may change before the import is resumed
   const identity = JSON.stringify([
     addressOf(url, search),
     [http.basicAuth?.username, http.basicAuth?.usernameFile, http.oauth2?.clientId],

@@ -50,7 +50,7 @@ export class ImportReport {
     this.#io.printError(`trying again in ${printDuration(waitMs)}: ${oneLine(messageOf(failure))}`)
 
   readonly onRefusal = (failure: unknown): void => {
-    // Refusals come in rows, until the request is small enough
+    // The source refuses several times in a row, until the request is small enough. Only the first refusal is printed
     if (!this.#wasRefused) this.#io.printError(`dividing the request: ${oneLine(messageOf(failure))}`)
     this.#wasRefused = true
   }
