@@ -10,15 +10,15 @@ import { childrenOf } from './panel-paths.ts'
 export function allPanels(dashboard: Json): readonly Json[] {
   const panels = childrenOf(dashboard, 'panels')
   const all = panels.length === 0 ? ofRows(childrenOf(dashboard, 'rows')) : panels
-  let isBehindClosed = false
+  let followsCollapsedRow = false
   return all.toSorted(byPlace).flatMap((panel) => {
     if (panel['type'] !== 'row') {
-      const isFirst = isBehindClosed
-      isBehindClosed = false
+      const isFirst = followsCollapsedRow
+      followsCollapsedRow = false
       return isFirst ? [{ type: 'row', transparent: true }, panel] : [panel]
     }
     const inside = childrenOf(panel, 'panels')
-    isBehindClosed = panel['collapsed'] === true && inside.length > 0
+    followsCollapsedRow = panel['collapsed'] === true && inside.length > 0
     return [panel, ...inside.toSorted(byPlace)]
   })
 }

@@ -42,7 +42,7 @@ export async function splitReplica(
 ): Promise<void> {
   let logged = ''
   /** Retries a step until it succeeds or the parent is gone. */
-  const insist = async (step: () => Promise<void>): Promise<void> => {
+  const retry = async (step: () => Promise<void>): Promise<void> => {
     while (!isOver()) {
       try {
         return await step()
@@ -59,7 +59,7 @@ export async function splitReplica(
   }
   const children: ShardId[] = []
   while (parent.modulus < modulus && !isOver())
-    await insist(async () => {
+    await retry(async () => {
       const child = shard + parent.modulus
       // A child that is not in the table was left by a split that a crash interrupted. It is created again, because the
       // parent may have newer records.
@@ -71,7 +71,7 @@ export async function splitReplica(
       parent.modulus *= 2
     })
   if (!isOver()) forward()
-  await insist(async () => {
+  await retry(async () => {
     if (!(await request(operations.saveSplit, { shard }))) throw new Error('its snapshot cannot be written')
   })
   for (const child of children) open(child)

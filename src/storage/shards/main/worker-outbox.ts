@@ -28,7 +28,7 @@ export class WorkerOutbox {
   /** The deferred records of each shard. */
   readonly #waiting = new Map<number, WorkerRecord[]>()
   #waitingBytes = 0
-  #willHurry = false
+  #isSendScheduled = false
 
   constructor(clock: Clock, send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void) {
     this.backlog = new RecordBacklog(clock)
@@ -52,10 +52,10 @@ export class WorkerOutbox {
   defer(record: WorkerRecord): void {
     // Deletions are not deferred: applied late, one would also affect blocks that were backfilled after it.
     if (hasDeletions(record.bytes)) return this.add(record, false)
-    if (!this.#willHurry) {
-      this.#willHurry = true
+    if (!this.#isSendScheduled) {
+      this.#isSendScheduled = true
       this.#clock.after(waitMs, () => {
-        this.#willHurry = false
+        this.#isSendScheduled = false
         this.sendAllDeferred()
       })
     }

@@ -137,12 +137,12 @@ export class SnapshotSchedule {
     if (this.#stopped) return
     this.#poll = this.#clock.after(delayMs, () => {
       this.#poll = null
-      this.#checkForChanges()
+      this.#requestDueSnapshot()
     })
   }
 
   /** Requests one snapshot at a time. One that was refused is requested again after those of the other shards. */
-  #checkForChanges(): void {
+  #requestDueSnapshot(): void {
     const now = this.#clock.monotonicMs()
     let waiting = false
     for (const [shard, tail] of this.#tails) {

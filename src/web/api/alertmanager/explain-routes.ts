@@ -181,24 +181,24 @@ function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
   const matchers = matchersOf(form, 'filter', backend.matcherMode)
   const wanted = form.first('group')
   if (matchers.length === 0 && wanted === '') throw new PromhiveError('BAD_REQUEST', 'filter or group is required')
-  const isMeant = (alert: AlertIdentity): boolean => matchesAll(matchers, alert.labels)
-  const alive = new Map(backend.groups().map((group) => [group.key, group]))
+  const matchesFilter = (alert: AlertIdentity): boolean => matchesAll(matchers, alert.labels)
+  const currentGroups = new Map(backend.groups().map((group) => [group.key, group]))
   const groups: DecisionsResponse['groups'][number][] = []
   let more = 0
   for (const [key, decisions] of backend.decisions.groups()) {
     if (wanted !== '' && key !== wanted) continue
-    const own = decisions.filter(({ alerts }) => alerts.some(isMeant))
-    if (own.length === 0) continue
+    const matching = decisions.filter(({ alerts }) => alerts.some(matchesFilter))
+    if (matching.length === 0) continue
     if (groups.length === groupsMax) {
       more++
       continue
     }
-    const group = alive.get(key)
+    const group = currentGroups.get(key)
     groups.push({
       group: key,
       receiver: group?.route.receiver ?? null,
       nextLookAt: group === undefined ? null : nextFlushTime(backend, group),
-      decisions: own.map((decision) => decisionJson(decision, decision.alerts.filter(isMeant))),
+      decisions: matching.map((decision) => decisionJson(decision, decision.alerts.filter(matchesFilter))),
     })
   }
   return { groups, groupsLeftOut: more }

@@ -71,7 +71,7 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
           ownerLabels === null ? used.has(receiver) : ownerLabels.length > 0 && scope.includes(ownerLabels),
         )
     },
-    testReceiver: closed,
+    testReceiver: forbidden,
     notices: new Map(),
     alerts: () => [...backend.alerts()].filter(isOwn),
     groups,
@@ -94,12 +94,12 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
         ? problems
         : [...problems, `${scope.refusal}, got ${printLabels(refused.alert.labels)}`]
     },
-    flushNow: closed,
-    reload: closed,
+    flushNow: forbidden,
+    reload: forbidden,
   }
 }
 
-function closed(): never {
+function forbidden(): never {
   throw new PromhiveError('FORBIDDEN', 'this concerns the whole Alertmanager, but the request is restricted to tenants')
 }
 

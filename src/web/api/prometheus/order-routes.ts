@@ -15,14 +15,14 @@ import { groupData } from './rule-routes.ts'
 import { demanded, targetData } from './target-routes.ts'
 
 export function orderRoutes(edge: Edge): Route[] {
-  return Object.entries(actorOrders(edge.backend, edge.options)).map(([path, give]) => ({
+  return Object.entries(actorOrders(edge.backend, edge.options)).map(([path, execute]) => ({
     methods: ['POST'],
     path: `/api/promhive/${path}`,
     right: 'admin',
     api: true,
     handler: async ({ form }) => {
       demandOrders(edge.options)
-      return success(await give(form))
+      return success(await execute(form))
     },
   }))
 }
@@ -38,7 +38,7 @@ export function demandOrders({ enableAdminApi }: Edge['options']): void {
 /** The orders by their paths. Each resolves to the new status of its actors. */
 export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' | 'rules'>, options: Edge['options']) {
   const groupOf = (form: Form): RuleGroupAddress => ({ name: demanded(form, 'group'), file: form.first('file') })
-  const orderTargets = async (form: Form, give: TargetOrder): Promise<Pick<TargetsData, 'activeTargets'>> => {
+  const orderTargets = async (form: Form, execute: TargetOrder): Promise<Pick<TargetsData, 'activeTargets'>> => {
     const job = form.first('job')
     const scrapeUrl = form.first('scrapeUrl')
     const scrapePool = job || demanded(form, 'scrapePool')
@@ -46,7 +46,7 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
       { scrapePool, scrapeUrl },
       ...(job === '' ? [] : await labelledElsewhere(targets, job, scrapeUrl)),
     ]
-    const found = (await Promise.all(addresses.map(give))).flat()
+    const found = (await Promise.all(addresses.map(execute))).flat()
     if (found.length > 0) return { activeTargets: found.map((target) => targetData(target, options)) }
     const owner = `${job === '' ? 'pool' : 'job'} ${quote(scrapePool)}`
     throw new PromhiveError('NOT_FOUND', `no target of ${owner}${scrapeUrl === '' ? '' : ` has the URL ${scrapeUrl}`}`)
@@ -62,10 +62,10 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
   /**
    * Pauses a target or group. If none is found, the pause is withdrawn, so that it does not hit one that appears later.
    */
-  const pause = async <T>(form: Form, give: (forMs: number) => Promise<readonly T[]>): Promise<readonly T[]> => {
+  const pause = async <T>(form: Form, execute: (forMs: number) => Promise<readonly T[]>): Promise<readonly T[]> => {
     const forMs = pauseOf(form)
-    const found = await give(forMs)
-    return found.length === 0 && forMs > 0 ? give(0) : found
+    const found = await execute(forMs)
+    return found.length === 0 && forMs > 0 ? execute(0) : found
   }
   return {
     'targets/scrape': (form: Form) => orderTargets(form, (address) => targets.scrapeNow(address)),

@@ -41,9 +41,9 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     ),
     ...scopedCardinality(backend, scope),
     storage: {
-      usage: closed,
-      metrics: closed,
-      preview: closed,
+      usage: forbidden,
+      metrics: forbidden,
+      preview: forbidden,
       contents: (_, signal) => backend.storage.contents({ scope: scope.matchers }, signal),
     },
     cluster: null,
@@ -55,16 +55,16 @@ function scopedCardinality(
   { matchers: scope }: Scope,
 ): Pick<ApiBackend, 'status' | 'cardinality'> {
   return {
-    status: { ...status, tsdb: (query, signal) => status.tsdb({ ...query, scope }, signal), limits: closed },
+    status: { ...status, tsdb: (query, signal) => status.tsdb({ ...query, scope }, signal), limits: forbidden },
     cardinality: {
       growth: (query, windowMs, signal) => cardinality.growth({ ...query, scope }, windowMs, signal),
-      use: closed,
-      unused: closed,
+      use: forbidden,
+      unused: forbidden,
     },
   }
 }
 
-function closed(): never {
+function forbidden(): never {
   throw new PromhiveError('FORBIDDEN', 'this concerns the whole server, but the request is restricted to tenants')
 }
 
@@ -85,8 +85,8 @@ function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): Query
     explain: (query, range, signal) => queries.explain({ ...keepingApart(query, scope), scope }, range, signal),
     changes: (query, signal) => queries.changes({ ...keepingApart(query, scope), scope }, signal),
     exemplars: (query, signal) => queries.exemplars({ ...query, scope }, signal),
-    known: closed,
-    stop: closed,
+    known: forbidden,
+    stop: forbidden,
     lookbackMs: queries.lookbackMs,
   }
 }
@@ -145,10 +145,10 @@ function scopedTargets(
     jobMetadata: metadata,
     writtenMetadata: async (metric) => scopedMetadata(await targets.writtenMetadata(metric), scope, metricNames),
     alertmanagers: () => targets.alertmanagers(),
-    scrapePoolConfig: closed,
-    relabelSteps: closed,
-    scrapeNow: closed,
-    pause: closed,
+    scrapePoolConfig: forbidden,
+    relabelSteps: forbidden,
+    scrapeNow: forbidden,
+    pause: forbidden,
   }
 }
 
@@ -184,8 +184,8 @@ function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
       (await rules.groups(warnings))
         .map((group) => scopedGroup(group, scope))
         .filter((group) => group.rules.length > 0),
-    evaluateNow: closed,
-    pause: closed,
+    evaluateNow: forbidden,
+    pause: forbidden,
   }
 }
 

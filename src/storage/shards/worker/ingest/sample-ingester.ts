@@ -123,7 +123,7 @@ export class SampleIngester {
       const series = (known[ref] ?? 0) - 1
       const time = times[i]!
       if (series < 0) {
-        this.#lack(applying, i++, ref, time)
+        this.#rejectUnknownRef(applying, i++, ref, time)
         continue
       }
       if (verdicts !== null && this.#isDuplicate(applying, i, series, time, isStaleAt(bits, i))) {
@@ -200,7 +200,7 @@ export class SampleIngester {
     const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[index]!
     const { starts } = this.#shard.head
     const series = (publisher.refs[ref] ?? 0) - 1
-    if (series < 0) return this.#lack(applying, batch.length + index, ref, time)
+    if (series < 0) return this.#rejectUnknownRef(applying, batch.length + index, ref, time)
     if (this.#isDuplicate(applying, batch.length + index, series, time, isStale(histogram.sum))) return
     this.#shard.limiter.beforeHistogram(series, histogram)
     let result: number = this.#shard.head.appendHistogram(series, time, histogram, bounds.minValidMs)
@@ -246,7 +246,7 @@ export class SampleIngester {
    * received the record that announced it. The writer then announces its series again. In a wide record, the series is
    * another shard's, which gets the record too.
    */
-  #lack(
+  #rejectUnknownRef(
     { publisherId, isWide, overLimit, batch, counts, refusals }: Applying,
     index: number,
     ref: number,
