@@ -60,7 +60,10 @@ type Inode = {
   links?: number
   content: Uint8Array<ArrayBuffer>
   size: number
-  /** The durable content. Never changed, because copies of the disk share it. */
+  /**
+   * The durable content. Never changed, because copies of the disk share it. After a sync it is a view of `content`
+   * until `detachSafe`, so that a log is not copied for each append.
+   */
   safe: Uint8Array<ArrayBuffer>
   modifiedMs: number
 }
@@ -83,6 +86,11 @@ function applySafely(step: NameStep): void {
     if (entry === undefined) directory.safeNames.delete(name)
     else directory.safeNames.set(name, entry)
   }
+}
+
+/** To be called before the content of a file is changed from `position` on. */
+function detachSafe(file: Inode, position: number): void {
+  if (position < file.safe.length && file.safe.buffer === file.content.buffer) file.safe = file.safe.slice()
 }
 
 function isDirectory(entry: Inode | Directory | undefined): entry is Directory {
@@ -153,6 +161,7 @@ class MemoryDisk implements SimulatedDisk {
       if (known !== undefined) return known as T
       const from: Inode | Directory = entry
       if (!isDirectory(from)) {
+        detachSafe(from, 0)
         const made: Inode = { ...from, content: from.content.slice(0, from.size) }
         copies.set(entry, made)
         return made as T
@@ -302,19 +311,19 @@ class MemoryDisk implements SimulatedDisk {
         await Promise.resolve()
         check()
         this.#change('sync', path)
-        file.safe = file.content.slice(0, file.size)
+        file.safe = file.content.subarray(0, file.size)
       },
       sync: async () => {
         check()
         await aWhile()
         check()
         this.#change('sync', path)
-        file.safe = file.content.slice(0, file.size)
+        file.safe = file.content.subarray(0, file.size)
       },
       syncNow: () => {
         check()
         this.#change('sync', path)
-        file.safe = file.content.slice(0, file.size)
+        file.safe = file.content.subarray(0, file.size)
       },
       truncate: (size) => {
         check()
@@ -337,6 +346,7 @@ class MemoryDisk implements SimulatedDisk {
     if (stop) room = this.#rng.below(total + 1)
     const before = file.size
     if (position + room > file.size) this.#resize(file, position + room)
+    detachSafe(file, position)
     let at = position
     for (const part of parts) {
       const take = Math.max(0, Math.min(part.length, position + room - at))
@@ -352,6 +362,7 @@ class MemoryDisk implements SimulatedDisk {
   #resize(file: Inode, size: number): void {
     if (size < file.size) {
       this.#freeBytes += file.size - size
+      detachSafe(file, size)
       file.content.fill(0, size, file.size)
     }
     if (size > file.content.length) {

@@ -122,3 +122,21 @@ it('stops at an operation, and open files do not outlive a crash', () => {
   expect(() => file.size()).toThrow('closed')
   expect(disk.list('/')).toEqual(['d'])
 })
+
+it('keeps synced content apart from later changes, also in a copy', () => {
+  const truncate = (disk: SimulatedDisk): void => {
+    safeFile(disk, '/d/a', 512, 1)
+    disk.open('/d/a', 'append').truncate(0)
+  }
+  expect(outcomes(truncate, (disk) => shape(disk, '/d/a'))).toContain('1')
+
+  let copy: SimulatedDisk
+  let seed = 0
+  const overwriteOriginal = (disk: SimulatedDisk): void => {
+    safeFile(disk, '/d/a', 512, 1)
+    copy = disk.copy(seededRng(seed++))
+    disk.open('/d/a', 'append').write(new Uint8Array(512).fill(2), 0)
+    copy.crash()
+  }
+  expect([...outcomes(overwriteOriginal, () => shape(copy, '/d/a'))]).toEqual(['1'])
+})
