@@ -182,7 +182,8 @@ export class Estate {
       )
 
     const outcome = this.#receivers.get(server)!.receive('prometheus.WriteRequest', body)
-    const timeout = world.clock.sleep(30_000).then(() => ({ status: 504 }))
+    // A request to a crashed server gets no response. With a short lookback, 30 s without samples would be a real fault
+    const timeout = world.clock.sleep(Math.min(30_000, this.options.lookbackMs / 2)).then(() => ({ status: 504 }))
     return (await Promise.race([outcome, timeout])).status < 500
   }
 
