@@ -57,6 +57,8 @@ function describeCluster(directory) {
   return {
     beginMs,
     timeOf: (minute) => beginMs + minute * minuteMs,
+    /** The requests with which senders deliver one minute after the other. */
+    scrapes: (minutes) => minutes.flatMap((first) => [...writeRequests(series, { beginMs, first, end: first + 1 })]),
     currentMinute: () => Math.floor((Date.now() - beginMs) / minuteMs),
     /** Writes in steps of less than an hour, because Prometheus refuses older samples. */
     async write(servers, first, end) {
@@ -86,14 +88,24 @@ async function load(program, directory, cluster) {
   return data
 }
 
-/** Sends the requests one after the other. Requests gzip, as Grafana does, but decompresses only afterwards. */
-async function measure(server, paths) {
+/**
+ * Each client sends the next request when it has a response. One more client sends `writes`. Requests gzip, as Grafana
+ * does, but decompresses only afterwards.
+ */
+async function measure(server, paths, { clients = 1, writes = [] } = {}) {
   let peakMiB = mebibytesOf(server.pid, 'RssAnon')
   const watch = setInterval(() => (peakMiB = Math.max(peakMiB, mebibytesOf(server.pid, 'RssAnon'))), 10)
   const stopCpu = cpuStopwatch(server.pid)
   const startMs = performance.now()
   const responses = []
-  for (const path of paths) responses.push(await server.send(path, undefined, { 'Accept-Encoding': 'gzip' }))
+  const waiting = paths.entries()
+  const query = async () => {
+    for (const [k, path] of waiting) responses[k] = await server.send(path, undefined, { 'Accept-Encoding': 'gzip' })
+  }
+  const write = async () => {
+    for (const body of writes) await server.write(body)
+  }
+  await Promise.all([write(), ...Array.from({ length: clients }, query)])
   const wallMs = performance.now() - startMs
   // Counts the garbage collections and compilations that the requests have started
   await sleep(30)
@@ -117,9 +129,9 @@ function linesOf(text) {
 }
 
 /** Measures each server in turn, and checks Promhive's responses against those of the first. */
-async function measureAll(servers, paths) {
+async function measureAll(servers, paths, load = {}) {
   const results = []
-  for (const server of servers) results.push(await measure(server, paths))
+  for (const server of servers) results.push(await measure(server, paths, load))
 
   for (const [k, text] of results[0].texts.entries()) {
     const wanted = linesOf(text)
@@ -199,11 +211,34 @@ function reportTotals(servers, rows) {
 }
 
 /**
+ * Eight clients share the queries, while two minutes of samples arrive. The first round has the first write after the
+ * start, which costs more than later ones. Returns the next minute.
+ */
+async function measureUnderLoad(servers, cluster, endMs) {
+  // The writes add pods, which that list would show
+  const paths = clusterQueries.filter(({ name }) => name !== 'values of pod').map((query) => pathOf(query, { endMs }))
+  let minute = storedMinutes
+  for (let round = 1; round <= Number(ROUNDS); round++, minute += 2) {
+    const results = await measureAll(servers, paths, { clients: 8, writes: cluster.scrapes([minute, minute + 1]) })
+    report(`eight at once beside writes, round ${round}`, cpuOf(results))
+    report(
+      'the same, wall time',
+      results.map(({ wallMs }) => wallMs),
+    )
+    report(
+      'the same, peak anonymous memory, MiB',
+      results.map(({ peakMiB }) => peakMiB),
+    )
+  }
+  return minute
+}
+
+/**
  * Writes the samples up to some minutes ago, and returns the next minute. Refreshes and federation need current
  * samples: VictoriaMetrics empties its cache for any that is older than five minutes.
  */
-async function catchUp(servers, cluster) {
-  let next = storedMinutes
+async function catchUp(servers, cluster, firstMinute) {
+  let next = firstMinute
   for (const minutesLeft of [10, Number(ROUNDS)]) {
     const end = cluster.currentMinute() - minutesLeft
     await cluster.write(servers, next, end)
@@ -268,9 +303,10 @@ it.skipIf(BENCH !== '1' || peers.length === 0)(
       report('the first query after a start', cpuOf(await measureAll(servers, [pathOf(query, { endMs })])))
     }
     await measureQueries(servers, endMs)
+    const unwrittenMinute = isWanted('eight at once') ? await measureUnderLoad(servers, cluster, endMs) : storedMinutes
 
     if (!isWanted('dashboard and federation')) return
-    const nextMinute = await catchUp(servers, cluster)
+    const nextMinute = await catchUp(servers, cluster, unwrittenMinute)
     await measureRefreshes(servers, cluster, nextMinute)
     await measureFederation(servers, cluster, nextMinute + Number(ROUNDS))
   },
