@@ -1,4 +1,4 @@
-// Gives src/core/ports/node/keep-compiled-code.ts the list of the classes in its bundle.
+// Gives src/core/ports/node/garbage/keep-compiled-code.ts the list of the classes in its bundle.
 import type { Plugin } from 'rolldown'
 
 const placeholder = 'BUNDLED_CLASSES'

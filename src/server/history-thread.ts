@@ -1,7 +1,7 @@
 // The entry point of the thread that accesses the object storage bucket (the "history"), with Node's real adapters.
 import type { WorkerPort } from '../core/ports/compute.ts'
 import { nodeClock } from '../core/ports/node/clock.ts'
-import { collectGarbage } from '../core/ports/node/collect-garbage.ts'
+import { collectGarbage } from '../core/ports/node/garbage/collect-garbage.ts'
 import { nodeDisk } from '../core/ports/node/disk.ts'
 import { nodeHttp } from '../core/ports/node/http/http.ts'
 import { nodeKeys } from '../core/ports/node/keys.ts'

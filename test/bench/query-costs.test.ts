@@ -1,6 +1,6 @@
 // What the totals of queries cost: CPU time for each query, and memory after a day of the worst input.
 import { expect, it } from 'vitest'
-import { collectGarbage } from '../../src/core/ports/node/collect-garbage.ts'
+import { collectGarbage } from '../../src/core/ports/node/garbage/collect-garbage.ts'
 import { costEntriesMax, QueryCosts } from '../../src/storage/query/costs/query-costs.ts'
 import { requesterOf } from '../../src/web/api/prometheus/requester.ts'
 

@@ -11,6 +11,7 @@ const variadic =
 /** Calls whose number of arguments does not depend on data, each with its bound. */
 const bounded = {
   'protocols/exposition/numbers.ts: String.fromCharCode.apply': 'at most 64 bytes',
+  'src/core/ports/node/garbage/keep-compiled-code.ts: collectWithArguments': 'the classes of the program',
   'src/storage/tsdb/block/cursor.ts: String.fromCharCode.apply': 'at most 32 bytes',
 }
 

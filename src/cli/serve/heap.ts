@@ -1,5 +1,5 @@
 // Tunes V8's garbage collection to the memory limit of a server. Called after the server has loaded its code.
-import { limitGarbage } from '../../core/ports/node/garbage-limit.ts'
+import { limitGarbage } from '../../core/ports/node/garbage/garbage-limit.ts'
 import { growthPercent, setHeapFlags, setSmallHeapFlags } from '../../core/ports/node/heap-flags.js'
 
 const smallLimitBytes = 2 ** 31

@@ -18,7 +18,7 @@ import type { HivePart } from './hive-part.ts'
 import { signOfSidecar, warnOfDenseBlocks } from './sidecar.ts'
 import { openStorage, type Storage } from './storage.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
-import { collectGarbage } from '../../core/ports/node/collect-garbage.ts'
+import { collectGarbage } from '../../core/ports/node/garbage/collect-garbage.ts'
 import { residentBytes } from '../../core/ports/node/resident-memory.ts'
 import type { ReplayProgress } from '../../storage/shards/main/workers-options.ts'
 

@@ -8,7 +8,7 @@ import { root } from '../../support/server.ts'
 
 /** Whether a function that was optimized for a class without instances is still optimized after five collections. */
 function staysOptimized(keptClasses) {
-  const module = pathToFileURL(join(root, 'src/core/ports/node/keep-compiled-code.ts'))
+  const module = pathToFileURL(join(root, 'src/core/ports/node/garbage/keep-compiled-code.ts'))
   const program = `
     import { keepingCompiledCode } from '${module.href}'
     class Point { constructor(x) { this.x = x } }

@@ -5,7 +5,7 @@ import {
   memoryBudget,
   workersWithin,
 } from '../../../../src/core/base/memory/memory-budget.ts'
-import { garbageFlags } from '../../../../src/core/ports/node/garbage-limit.ts'
+import { garbageFlags } from '../../../../src/core/ports/node/garbage/garbage-limit.ts'
 
 it.each([64, 240, 500, 1024, 65_536])('the shares of %d MiB add up to the limit, and none is empty', (mebibytes) => {
   const { limitBytes, ...parts } = memoryBudget(mebibytes * 2 ** 20)

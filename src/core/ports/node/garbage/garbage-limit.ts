@@ -2,7 +2,7 @@
 // lets a thread's heap and its buffers grow by some percentage before the next one. That percentage is a flag, which
 // applies to all threads.
 import { setFlagsFromString } from 'node:v8'
-import { residentBytes } from './resident-memory.ts'
+import { residentBytes } from '../resident-memory.ts'
 
 /**
  * The assumed fastest growth of memory. The next check comes before such growth could use up a quarter of the free
