@@ -15,7 +15,7 @@ export const manualTopics = {
   retentionRules: 'retention#keep-some-metrics-longer',
   retentionApply: 'retention#3-give-the-rules-to-the-server',
   retentionDelay: 'retention#4-wait-for-the-delay',
-  retentionArrivals: 'retention#samples-that-arrive-later',
+  retentionArrivals: 'import#imports-and-retention-rules',
   retentionHeld: 'retention#samples-stay-although-their-time-has-passed',
   unusedMetrics: 'retention#unused-metrics',
   denseBlocks: 'retention#dense-blocks',
