@@ -45,13 +45,13 @@ export function SavedQueries({ exprs, open, close }: Props) {
     if (chosen === undefined) return
     const outcome = importQueries(await chosen.text())
     file.current!.value = ''
-    if (typeof outcome === 'string') showOutcome({ problem: outcome })
+    if ('problem' in outcome) showOutcome(outcome)
     else
       showOutcome({
         remark:
-          outcome === 0
+          outcome.added === 0
             ? 'The file has no new queries.'
-            : `Imported ${countText(outcome)} ${outcome === 1 ? 'query' : 'queries'}.`,
+            : `Imported ${countText(outcome.added)} ${outcome.added === 1 ? 'query' : 'queries'}.`,
       })
   }
   const shown = all.filter((one) => matches(search, [one.name, ...one.exprs].join(' ')))

@@ -57,13 +57,14 @@ export function exportedQueries(): string {
 
 /**
  * Adds the queries of a file. If a name is in use for another query, the new one gets a number.
- * @returns the number of new queries, or an error message.
+ * @returns the number of new queries, or the reason why none were imported.
  */
-export function importQueries(text: string): number | string {
+export function importQueries(text: string): Readonly<{ added: number } | { problem: string }> {
   const found = read(text) as Readonly<{ named?: unknown; history?: unknown }> | null
-  if (!Array.isArray(found?.named)) return 'This file was not exported here.'
+  if (!Array.isArray(found?.named)) return { problem: 'This file was not exported here.' }
   const wrong = found.named.findIndex((one) => !isNamed(one))
-  if (wrong >= 0) return `Query ${wrong + 1} of the file has no name or no expression: no queries were imported.`
+  if (wrong >= 0)
+    return { problem: `Query ${wrong + 1} of the file has no name or no expression: no queries were imported.` }
   const all = new Map(namedQueries().map((one) => [one.name, one]))
   let added = 0
   for (const { name, exprs } of found.named as readonly NamedQuery[]) {
@@ -74,10 +75,10 @@ export function importQueries(text: string): number | string {
     all.set(own, { name: own, exprs })
     added++
   }
-  if (!keep([...all.values()])) return 'The browser has no room for them.'
+  if (!keep([...all.values()])) return { problem: 'The browser has no room for them.' }
   const history = Array.isArray(found.history) ? found.history.filter((one) => typeof one === 'string') : []
   const known = new Set(pastQueries())
   for (const one of [...history.filter((text) => !known.has(text)).toReversed(), ...[...known].toReversed()])
     noteQuery(one)
-  return added
+  return { added }
 }

@@ -20,5 +20,5 @@ it.each([
   ['', 'soon', '“soon” is not a time such as'],
   [until, from, 'The end is before the beginning.'],
 ])('refuses from "%s" until "%s"', (start, end, problem) => {
-  expect(deletionOf('up', start, end)).toContain(problem)
+  expect(deletionOf('up', start, end)).toEqual({ problem: expect.stringContaining(problem) })
 })

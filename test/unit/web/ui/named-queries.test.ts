@@ -50,8 +50,8 @@ it('a file brings them into another browser, beside what is there', () => {
   kept.clear()
   noteQuery('three')
   nameQuery({ name: 'disk', exprs: ['disk > 2'] })
-  expect(importQueries(file)).toBe(2)
-  expect(importQueries(file)).toBe(0)
+  expect(importQueries(file)).toEqual({ added: 2 })
+  expect(importQueries(file)).toEqual({ added: 0 })
   expect(namedQueries()).toEqual([
     { name: 'disk', exprs: ['disk > 2'] },
     { name: 'disk (2)', exprs: ['disk > 1'] },
@@ -67,13 +67,13 @@ it.each([
   '{"named": [{"name": "", "exprs": ["up"]}]}',
   '{"named": [{"name": "a", "exprs": []}]}',
 ])('takes nothing of %j', (text) => {
-  expect(importQueries(text)).toEqual(expect.any(String))
+  expect(importQueries(text)).toEqual({ problem: expect.any(String) })
   expect(namedQueries()).toEqual([])
 })
 
 it('refuses queries past the limit, and loses none', () => {
   const named = Array.from({ length: namedMax }, (_, i) => ({ name: `q${i}`, exprs: ['up'] }))
-  expect(importQueries(JSON.stringify({ named }))).toBe(namedMax)
+  expect(importQueries(JSON.stringify({ named }))).toEqual({ added: namedMax })
   const before = namedQueries()
   expect(nameQuery({ name: 'a', exprs: ['up'] })).toBe(false)
   expect(namedQueries()).toEqual(before)

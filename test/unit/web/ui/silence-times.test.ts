@@ -17,8 +17,8 @@ it.each([
   ['a scheduled one, extended', times(72, 74), { duration: '4h' }, times(72, 76)],
   ['a scheduled one, moved', times(72, 74), { start: timeText(at(5)) }, times(5, 7)],
   ['a scheduled one, started now', times(72, 74), { start: '' }, times(0, 2)],
-  ['a start in the past', null, { start: timeText(at(-1)) }, 'start'],
-  ['an end beyond the calendar', null, { duration: '999999y' }, 'duration'],
+  ['a start in the past', null, { start: timeText(at(-1)) }, { invalidField: 'start' }],
+  ['an end beyond the calendar', null, { duration: '999999y' }, { invalidField: 'duration' }],
 ])('the times of %s', (_, stored, changes, wanted) => expect(silenceTimes(stored, changes, at(0))).toEqual(wanted))
 
 it('shows the length of a scheduled silence, and the rest of an active one', () => {

@@ -86,8 +86,8 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
   /** The existing silence that is being changed; null if the form creates one. */
   const stored = edited?.id === '' ? null : edited
   const { start, duration: span } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
-  /** Start and end, or the name of the field that is invalid. */
   const times = silenceTimes(stored, timeChanges, nowMs())
+  const invalidField = 'invalidField' in times ? times.invalidField : null
   // A user who is signed in cannot choose another name
   const author = caller === null ? fields.author : caller.name || 'anonymous'
   const leave = (createdId: string): void => {
@@ -124,7 +124,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
   const saveSilence = async (): Promise<string> => {
     // Calculated again, because the start may have passed since the last rendering
     const current = silenceTimes(stored, timeChanges, nowMs())
-    if (typeof current === 'string') throw new Error('The start has passed. Leave it empty to start now.')
+    if ('invalidField' in current) throw new Error('The start has passed. Leave it empty to start now.')
 
     const id = edited?.id ?? ''
     const body = { ...(id !== '' && { id }), ...subject, ...current }
@@ -148,8 +148,10 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
     !isOnce &&
       cron === '' &&
       (repeat === 'cron' ? 'a cron expression' : repeat === 'weekly' ? 'days and a start' : 'a start'),
-    isOnce && times === 'start' && `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
-    (isOnce ? times === 'duration' : spanMs === null) && 'a duration such as 2h',
+    isOnce &&
+      invalidField === 'start' &&
+      `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
+    (isOnce ? invalidField === 'duration' : spanMs === null) && 'a duration such as 2h',
     author === '' && 'your name',
     why === '' && 'a comment',
   ].filter((what) => what !== false)

@@ -41,7 +41,7 @@ export function silenceTimes(
   stored: SilenceTimes | null,
   changes: Partial<TimeFields>,
   nowMs: number,
-): SilenceTimes | keyof TimeFields {
+): SilenceTimes | Readonly<{ invalidField: keyof TimeFields }> {
   if (stored !== null && changes.start === undefined && changes.duration === undefined)
     return { startsAt: stored.startsAt, endsAt: stored.endsAt }
   const { start, duration } = { ...timeFieldsOf(stored, nowMs), ...changes }
@@ -53,9 +53,9 @@ export function silenceTimes(
         ? nowMs
         : readStart(start, nowMs)
   // `02:00`, typed in the evening, is a time of today, and must not silence at once. The current minute is accepted
-  if (wantedMs === null || wantedMs <= nowMs - 60_000) return 'start'
+  if (wantedMs === null || wantedMs <= nowMs - 60_000) return { invalidField: 'start' }
   const end = new Date(Math.max(wantedMs, nowMs) + (readDuration(duration) ?? NaN))
-  if (Number.isNaN(end.getTime())) return 'duration'
+  if (Number.isNaN(end.getTime())) return { invalidField: 'duration' }
   // An active silence keeps its id only if it keeps its start
   const startMs = wantedMs > nowMs ? wantedMs : Math.min(storedMs, nowMs)
   return { startsAt: new Date(startMs).toISOString(), endsAt: end.toISOString() }

@@ -12,11 +12,12 @@ type Change = (fields: Partial<TimeFields>) => void
 type Props = TimeFields & Readonly<{ times: ReturnType<typeof silenceTimes>; change: Change }>
 
 export function TimeInputs({ start, duration, times, change }: Props) {
+  const invalidField = 'invalidField' in times ? times.invalidField : null
   return (
     <>
       <div class={styles.fields}>
-        <StartInput start={start} isInvalid={times === 'start'} change={change} />
-        <DurationInput duration={duration} isInvalid={times === 'duration'} change={change} />
+        <StartInput start={start} isInvalid={invalidField === 'start'} change={change} />
+        <DurationInput duration={duration} isInvalid={invalidField === 'duration'} change={change} />
         <Segments
           label="Usual lengths"
           value={duration}
@@ -24,7 +25,7 @@ export function TimeInputs({ start, duration, times, change }: Props) {
           options={['1h', '2h', '4h', '1d', '1w'].map((one) => [one, one] as const)}
         />
       </div>
-      {typeof times !== 'string' && <p class="hint small">Ends at {timeText(Date.parse(times.endsAt)).slice(0, 16)}</p>}
+      {'endsAt' in times && <p class="hint small">Ends at {timeText(Date.parse(times.endsAt)).slice(0, 16)}</p>}
     </>
   )
 }

@@ -42,7 +42,7 @@ export function DeleteSamples() {
   }
   const prepare = async (): Promise<void> => {
     const chosen = deletionOf(selector, from, until)
-    if (typeof chosen === 'string') return setProblem(chosen)
+    if ('problem' in chosen) return setProblem(chosen.problem)
     const { data, warnings } = await callApi<readonly unknown[]>('api/v1/series', {
       ...chosen.parameters,
       limit: String(countedMax),
