@@ -70,8 +70,8 @@ export function Plot({
   const shown = useRef<uPlot | null>(null)
   const [at, setAt] = useState<number | null>(null)
   const place = useRef<HTMLDivElement>(null)
-  const [colorsOf, setColorsOf] = useState(0)
-  useEffect(() => onThemeChange(() => setColorsOf((count) => count + 1)), [])
+  const [themeChanges, setThemeChanges] = useState(0)
+  useEffect(() => onThemeChange(() => setThemeChanges((count) => count + 1)), [])
   const latest = useRef({ zoom, pointed, unit })
   latest.current = { zoom, pointed, unit }
   /** The pointer's position, which is restored when new data replaces the plot. */
@@ -136,7 +136,7 @@ export function Plot({
     if (pointer.current !== null) plot.setCursor(pointer.current)
     else if (reached.current !== null) pointAt(plot, reached.current)
     return fitted(plot, box)
-  }, [data, only, isStacked, lowest, threshold, shades, heightPx, colorsOf])
+  }, [data, only, isStacked, lowest, threshold, shades, heightPx, themeChanges])
   useEffect(() => shown.current?.setSeries(named === null ? null : named + 1, { focus: true }), [named])
   // The unit becomes known later, so only the axis is redrawn
   useEffect(() => shown.current?.redraw(false, true), [unit])

@@ -17,7 +17,7 @@ export function useKeyboard(commands: Readonly<{ palette: () => void; help: () =
   const latest = useRef(commands)
   latest.current = commands
   useEffect(() => {
-    let goneMs = -Infinity
+    let gPressedAtMs = -Infinity
     const pressed = (event: KeyboardEvent): void => {
       if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
         event.preventDefault()
@@ -32,8 +32,8 @@ export function useKeyboard(commands: Readonly<{ palette: () => void; help: () =
         document.querySelector('dialog[open]') !== null
       )
         return
-      const page = event.timeStamp - goneMs < pairMs ? pages[event.key] : undefined
-      goneMs = event.key === 'g' ? event.timeStamp : -Infinity
+      const page = event.timeStamp - gPressedAtMs < pairMs ? pages[event.key] : undefined
+      gPressedAtMs = event.key === 'g' ? event.timeStamp : -Infinity
       if (page !== undefined) return go(page)
       if (event.key === '?') return latest.current.help()
       if (event.key !== '/') return
