@@ -26,12 +26,22 @@ function open(expr: string) {
     clock.mockRestore()
   })
   const queries = [{ expr, legend: '', interval: '', factor: 1, isInstant: true }]
-  const panel = { queries, timeFrom: '', timeShift: '', interval: '', transformations: [], field: {}, overrides: [] }
+  const panel = {
+    id: 1,
+    title: 'Load',
+    queries,
+    timeFrom: '',
+    timeShift: '',
+    interval: '',
+    transformations: [],
+    field: {},
+    overrides: [],
+  }
   function Probe({ seconds, time = 'from=now-1h', job = 'a' }) {
     clock.mockReturnValue(seconds * 1000)
     const shown = { startMs: (seconds - 3600) * 1000, endMs: seconds * 1000, isRelative: true }
     state.current = usePanelAnswer(
-      { panel, shown, time, widthPx: 100, scrapeMs: 15_000, scope: { job, __to: String(shown.endMs) } },
+      { panel, shown, time, widthPx: 100, scrapeMs: 15_000, headers: {}, scope: { job, __to: String(shown.endMs) } },
       true,
     )
     return null
