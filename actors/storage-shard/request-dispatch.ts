@@ -19,6 +19,7 @@ import type { FromWorker, ToWorker, WorkerSetup } from '../../src/storage/shards
 import { closeWorker, operations, type RequestOf } from '../../src/storage/shards/shared/operations.ts'
 import type { workerRequests } from './requests.ts'
 import { WorkerTasks } from '../../src/storage/shards/worker/tasks.ts'
+import { WorkMeter, type Work } from '../../src/storage/shards/worker/work-meter.ts'
 import type { ThreadMemory } from '../../src/core/base/query-memory/account.ts'
 import type { BlockDamage } from '../../src/storage/shards/worker/repair/block-damage.ts'
 import type { HintedRecords } from '../../src/storage/shards/worker/hints/hinted-records.ts'
@@ -49,6 +50,7 @@ export class RequestDispatcher {
   readonly #waiting: WorkerRequest[] = []
   /** Runs long requests in time slices. */
   readonly tasks: WorkerTasks
+  readonly #meter: WorkMeter
   /** Shared with the main thread, which cancels a request by setting the element at the request's `slot`. */
   readonly #cancelFlags: Int32Array
   readonly #handlers: Readonly<Record<string, RequestHandler<unknown, unknown> | undefined>>
@@ -56,6 +58,7 @@ export class RequestDispatcher {
   constructor(deps: RequestDispatcherDependencies) {
     const { setup, ports } = deps
     this.#deps = deps
+    this.#meter = new WorkMeter(ports.clock)
     this.#handlers = deps.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
     this.#nextTurn = ports.nextTurn ?? ((task) => void ports.clock.after(0, task))
     this.#cancelFlags = new Int32Array(setup.cancelFlags)
@@ -108,11 +111,12 @@ export class RequestDispatcher {
     noteWork('request', request.op)
     if (request.op === closeWorker.name) {
       close((request.body as RequestOf<typeof closeWorker>).isSaved)
-      send({ kind: 'answer', id: request.id, body: null })
+      send({ kind: 'answer', id: request.id, body: null, workMs: 0 })
       return
     }
 
     const context = this.#context(request)
+    const work: Work = { ms: 0 }
     const { found: damageBefore } = damage
     const end = (): void => {
       context.memory.close()
@@ -121,7 +125,7 @@ export class RequestDispatcher {
     }
     const done = ({ body, transfer }: WorkerResponse): void => {
       end()
-      send({ kind: 'answer', id: request.id, body }, transfer)
+      send({ kind: 'answer', id: request.id, body, workMs: work.ms }, transfer)
     }
     const failed = (thrown: unknown): void => {
       end()
@@ -132,16 +136,16 @@ export class RequestDispatcher {
       const isNewDamage = damage.note(thrown) && damage.found > damageBefore
       if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
         this.take(request, 'busy')
-      else this.#fail(request, thrown)
+      else this.#fail(request, thrown, work.ms)
     }
 
     const isUrgent = memory.pool.isOfRule(request.reservation)
     try {
       const handler = this.#handlers[request.op]
       if (handler === undefined) throw new Error(`BUG: a storage worker has no operation ${request.op}`)
-      const result = handler(request.body, context)
+      const result = this.#meter.run(work, () => handler(request.body, context))
       // A handler returns a generator if it may pause, and otherwise a promise or the response itself
-      if ('next' in result) this.tasks.run<WorkerResponse>(result, context.cancelled, done, failed, isUrgent)
+      if ('next' in result) this.tasks.run<WorkerResponse>(this.#meter.steps(work, result), context.cancelled, done, failed, isUrgent)
       else if (result instanceof Promise) result.then(done).catch(failed)
       else done(result)
     } catch (thrown) {
@@ -153,6 +157,7 @@ export class RequestDispatcher {
     const { setup, ports, takeMessages, memory } = this.#deps
     const { tasks } = this
     const flags = this.#cancelFlags
+    const meter = this.#meter
     return {
       shards: shards === null ? null : shardMask(shards, Math.max(setup.shardsTotal, hiveShardsMax)),
       reservation,
@@ -165,20 +170,23 @@ export class RequestDispatcher {
         noteProgress()
         if (!tasks.isSliceOver()) return false
         freeze()
-        takeMessages()
-        tasks.serveOthers()
+        meter.run(null, () => {
+          takeMessages()
+          tasks.serveOthers()
+        })
         return true
       },
     }
   }
 
-  #fail({ id, op }: WorkerRequest, thrown: unknown): void {
+  #fail({ id, op }: WorkerRequest, thrown: unknown, workMs: number): void {
     const { log, send } = this.#deps
     if (thrown instanceof PromhiveError) {
       const losses = lossesOf(thrown)
       send({
         kind: 'failure',
         id,
+        workMs,
         code: thrown.code,
         message: thrown.message,
         detail: { ...queryFailureDetail(thrown), ...(losses.length > 0 && { losses }) },
@@ -187,7 +195,7 @@ export class RequestDispatcher {
     }
     const error = thrown instanceof Error ? thrown : new Error(String(thrown))
     log.error({ op, err: error.stack }, 'a request to a storage worker failed')
-    send({ kind: 'failure', id, code: 'INTERNAL', message: error.message, detail: {} })
+    send({ kind: 'failure', id, workMs, code: 'INTERNAL', message: error.message, detail: {} })
   }
 }
 

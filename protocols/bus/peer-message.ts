@@ -70,6 +70,11 @@ export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
      * first.
      */
     query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
+    /**
+     * Asks for a number after the workers' responses: how many ms they have run the operation. Releases before 0.10 add
+     * none, so this is only for operations that never respond with a number.
+     */
+    reportsWork?: boolean
   }>
 
 /**

@@ -18,7 +18,7 @@ export const panelHeaders = {
 
 export type CostTotals = Readonly<{
   queries: number
-  /** The time of their evaluation, without the time in the queue. */
+  /** How long storage workers have run them, without the time in which they have waited. */
   seconds: number
   /** The samples that they have read. Failed queries count with their time, but without samples. */
   samples: number

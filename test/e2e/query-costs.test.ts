@@ -3,6 +3,7 @@ import bcrypt from 'bcryptjs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { basic, bearer, password, shapes, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { Process, until } from '../support/processes.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { node, program, ServerHome } from '../support/server.ts'
 
 const panel = (id, title) => ({
@@ -22,6 +23,7 @@ describe.each(shapes)('%s', (_, nodes) => {
   beforeAll(async () => {
     site = await startGuarded({
       nodes,
+      workers: 2 / nodes,
       config: 'global: {evaluation_interval: 1s}\nrule_files: [rules.yml]',
       files: { 'rules.yml': 'groups: [{name: g, rules: [{record: one, expr: vector(1)}]}]' },
       access: {
@@ -83,6 +85,29 @@ describe.each(shapes)('%s', (_, nodes) => {
     expect(await tool.exited, tool.log).toBe(0)
     expect(tool.log).toMatch(/^SECONDS +SHARE +QUERIES +SAMPLES +NAME\n.* 1 +0 +wall "Büro" \(grafana, tenant shop\)\n/)
     expect(tool.log).toContain('panel 6 "€ now"')
+  })
+
+  it('blames an expensive query, not the quick ones that wait behind it', { timeout: 120_000 }, async () => {
+    const end = Math.floor(Date.now() / 1000)
+    const series = Array.from({ length: 1000 }, (_, i) => ({
+      labels: [
+        ['__name__', 'load'],
+        ['i', String(i)],
+      ],
+      samples: Array.from({ length: 120 }, (_, k) => [k * i, (end - 119 + k) * 1000]),
+    }))
+    const headers = { ...bearer('admin'), 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
+    await fetch(`${site.nodes[0].server}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })
+
+    const expensive = 'sum(quantile_over_time(0.9,load[2m]))'
+    const request = (query, range) => get(`v1/query_range?query=${query}&nocache=1&step=1&${range}`, bearer('admin'))
+    for (let i = 0; i < 6; i++) {
+      const quick = () => request('absent(none)', `start=${end}&end=${end}`)
+      await Promise.all([request(expensive, `start=${end - 300}&end=${end + 300}`), ...Array.from({ length: 8 }, quick)])
+    }
+    const { result } = await costs('query')
+    const secondsOf = (query) => result.find(({ name }) => name === query).seconds
+    expect(secondsOf(expensive)).toBeGreaterThan(2 * secondsOf('absent(none)'))
   })
 
   it.runIf(nodes > 1)('warns of a node that does not respond', { timeout: 60_000 }, async () => {

@@ -228,7 +228,7 @@ export class PeerResponder {
       reservation.reserve(3 * bytes)
       if (bytes > heldBytesMin && !signal.aborted)
         signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
-      return responses
+      return request.reportsWork === true ? [...responses, reservation.workMs] : responses
     })
   }
 

@@ -451,7 +451,16 @@ export class HiveHolders implements SeriesHolders {
     const whole = operationRequest(operation, request, options)
     // Where possible, send only the part of the isolation that concerns these shards
     const mayNarrow = allSupport(this.#membership.table, 'shardIsolation')
-    return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
+    const message = mayNarrow ? narrowIsolation(whole) : whole
+    const reservation = reservationOf(signal)
+    if (reservation === null || operation.name !== operations.runLeaves.name)
+      return this.#peers.request(node, message, longDeadlineMs, signal)
+
+    // The other node's work counts towards the costs of the query
+    return this.#peers.request(node, { ...message, reportsWork: true }, longDeadlineMs, signal).then((responses) => {
+      if (typeof responses.at(-1) === 'number') reservation.workMs += responses.pop() as number
+      return responses
+    })
   }
 
   async #beginLastAttempt(query: QueryProgress, gaps: Gaps | undefined): Promise<void> {

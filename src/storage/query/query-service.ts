@@ -51,7 +51,7 @@ import { withScope } from './scoped-queryable.ts'
 import type { Visibility } from '../shards/shared/isolation.ts'
 import { TenantSlots, type TenantQuota } from './tenant-slots.ts'
 import { plainResults } from '../shards/shared/query-protocol.ts'
-import { vectorOf } from './rule-vectors.ts'
+import { costOf, vectorOf } from './rule-vectors.ts'
 import { withUnsynced } from './unsynced-queryable.ts'
 
 export type QueryServiceOptions = Readonly<{
@@ -434,10 +434,9 @@ export class QueryService {
       this.#queued.observe(queued())
       this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
       // As in Prometheus, a query that cannot be parsed is neither logged nor counted
-      if (!(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
+      if (!isParseError(thrown)) {
         const queuedMs = queued()
         const evalMs = clock.monotonicMs() - startedMs
-        this.#recordCost(request, request.query, origin, evalMs, 0)
         this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
         if (origin?.span)
           traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), {
@@ -473,21 +472,24 @@ export class QueryService {
       this.#samplesTotal.inc(one.samples.total)
       this.#samplesRead.inc(one.samples.read)
       if (request.form !== 'cost') this.#cost?.answered(one.samples)
-      this.#recordCost(request, query, origin, one.prepareMs + one.evalMs + one.sortMs, one.samples.read)
       if (this.#options.log.isOn) this.#log({ ...request, query }, origin, null, { queuedMs, ...one }, one.samples)
       if (origin?.span) traceQuery(origin.span, query, receivedMs, clock.monotonicMs(), { queuedMs, ...one })
     }
   }
 
-  #recordCost(
-    { form, scope }: QueryRequest,
-    query: string,
+  /** @param parts one for a query, or one for each query of a batch, among which the work is divided. */
+  #recordCosts(
+    { form, query, batch, scope }: QueryRequest,
     origin: QueryOrigin | null,
-    ms: number,
-    samples: number,
+    { workMs }: Reservation,
+    parts: readonly Readonly<{ samples: SampleCounts }>[],
   ): void {
     // An estimate evaluates nothing, and would count a query with `cost=true` twice
-    if (form !== 'cost') this.costs.record({ query, origin, scope, ms, samples })
+    if (form === 'cost') return
+    const weights = parts.map(({ samples }) => costOf(samples))
+    const msPerWeight = workMs / weights.reduce((sum, weight) => sum + weight, 0)
+    for (const [i, { samples }] of parts.entries())
+      this.costs.record({ query: batch?.[i] ?? query, origin, scope, ms: weights[i]! * msPerWeight, samples: samples.read })
   }
 
   /**
@@ -521,6 +523,7 @@ export class QueryService {
 
       this.#evaluate<T>(request, reservation, origin).then(
         (response) => {
+          reservation.onEnd = () => this.#recordCosts(request, origin, reservation, partsOf(response))
           // After an abort, the promise is already rejected and nobody will send the response, so its pages are freed
           if (!reservation.aborted)
             resolve(
@@ -532,6 +535,9 @@ export class QueryService {
           end()
         },
         (thrown: unknown) => {
+          // The queries of a failed batch, and a restarted query, count when they run again
+          if (request.batch === undefined && !reservation.isRestarted && !isParseError(thrown))
+            reservation.onEnd = () => this.#recordCosts(request, origin, reservation, [{ samples: noSamples }])
           end()
           reject(thrown instanceof Error ? thrown : new Error(String(thrown)))
         },
@@ -678,6 +684,10 @@ function isLarge(response: FinalResponse): boolean {
  */
 function priorityOf({ form }: QueryRequest, origin: QueryOrigin | null): Priority {
   return form === 'vector' && !isOfClient(origin) ? priorities.rule : priorities.client
+}
+
+function isParseError(thrown: unknown): boolean {
+  return thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE'
 }
 
 function isOfClient(origin: QueryOrigin | null): boolean {

@@ -28,6 +28,10 @@ export class Reservation extends Cancel {
   hold: ResponseHold | null = null
   /** Whether the attempt was cancelled in order to be repeated. */
   isRestarted = false
+  /** How long storage workers have run this attempt, on all nodes. */
+  workMs = 0
+  /** Called when all work for this attempt has ended, which after a cancellation may be later than its response. */
+  onEnd: (() => void) | null = null
   readonly #thread: ThreadMemory
   #account: MemoryAccount
   readonly #onFree: () => void
@@ -83,6 +87,8 @@ export class Reservation extends Cancel {
       if (--this.#holders > 0) return
       this.#account.close()
       this.#onFree()
+      this.onEnd?.()
+      this.onEnd = null
     }
   }
 

@@ -48,6 +48,12 @@ export class PendingRequests {
     return [...this.#requests.values()].filter(({ signal }) => reservationOf(signal) === null)
   }
 
+  /** Adds a worker's time for a request to the query that has sent it. */
+  addWork(id: number, ms: number): void {
+    const reservation = reservationOf(this.#requests.get(id)?.signal)
+    if (reservation !== null) reservation.workMs += ms
+  }
+
   resolve(id: number, body: unknown): void {
     this.#settle(id)?.resolve(body)
   }

@@ -475,9 +475,11 @@ export class StorageWorkers {
         this.#send(this.#running[foreignBlocksWorker]!, message)
         return
       case 'answer':
+        this.#requests.addWork(message.id, message.workMs)
         this.#requests.resolve(message.id, message.body)
         return
       case 'failure':
+        this.#requests.addWork(message.id, message.workMs)
         this.#requests.reject(message.id, new PromhiveError(message.code, message.message, message.detail))
         return
       case 'log':

@@ -228,10 +228,12 @@ export type FromWorker =
    * A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more.
    */
   | Readonly<{ kind: 'snapshot'; shard: number; applied: number; trimBefore: number }>
-  | Readonly<{ kind: 'answer'; id: number; body: unknown }>
+  /** `workMs`: how long the worker has run the request, without its pauses. */
+  | Readonly<{ kind: 'answer'; id: number; body: unknown; workMs: number }>
   | Readonly<{
       kind: 'failure'
       id: number
+      workMs: number
       code: ErrorCode
       message: string
       detail: Readonly<Record<string, unknown>>
