@@ -145,7 +145,8 @@ export class RequestDispatcher {
       if (handler === undefined) throw new Error(`BUG: a storage worker has no operation ${request.op}`)
       const result = this.#meter.run(work, () => handler(request.body, context))
       // A handler returns a generator if it may pause, and otherwise a promise or the response itself
-      if ('next' in result) this.tasks.run<WorkerResponse>(this.#meter.steps(work, result), context.cancelled, done, failed, isUrgent)
+      if ('next' in result)
+        this.tasks.run<WorkerResponse>(this.#meter.steps(work, result), context.cancelled, done, failed, isUrgent)
       else if (result instanceof Promise) result.then(done).catch(failed)
       else done(result)
     } catch (thrown) {

@@ -103,7 +103,10 @@ describe.each(shapes)('%s', (_, nodes) => {
     const request = (query, range) => get(`v1/query_range?query=${query}&nocache=1&step=1&${range}`, bearer('admin'))
     for (let i = 0; i < 6; i++) {
       const quick = () => request('absent(none)', `start=${end}&end=${end}`)
-      await Promise.all([request(expensive, `start=${end - 300}&end=${end + 300}`), ...Array.from({ length: 8 }, quick)])
+      await Promise.all([
+        request(expensive, `start=${end - 300}&end=${end + 300}`),
+        ...Array.from({ length: 8 }, quick),
+      ])
     }
     const { result } = await costs('query')
     const secondsOf = (query) => result.find(({ name }) => name === query).seconds

@@ -489,7 +489,13 @@ export class QueryService {
     const weights = parts.map(({ samples }) => costOf(samples))
     const msPerWeight = workMs / weights.reduce((sum, weight) => sum + weight, 0)
     for (const [i, { samples }] of parts.entries())
-      this.costs.record({ query: batch?.[i] ?? query, origin, scope, ms: weights[i]! * msPerWeight, samples: samples.read })
+      this.costs.record({
+        query: batch?.[i] ?? query,
+        origin,
+        scope,
+        ms: weights[i]! * msPerWeight,
+        samples: samples.read,
+      })
   }
 
   /**
