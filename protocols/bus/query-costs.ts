@@ -1,5 +1,5 @@
 // The totals of queries that a node keeps (src/storage/query/costs/), as it sends them to other nodes.
-import type { CostGrouping, CostRange } from '../http/query-costs.ts'
+import type { CostGrouping, CostRange } from '../http/usage/query-costs.ts'
 
 export type CostTableName = CostGrouping | 'panel'
 export type CostTableRequest = Readonly<{ table: CostTableName; range: CostRange }>

@@ -3,7 +3,7 @@ import type { Span } from '../../core/base/span.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
-import type { Requester } from '../../core/model/requester.ts'
+import type { Requester } from '../../core/model/usage/requester.ts'
 import type { TimedSamples } from './samples.ts'
 
 /** An instant vector in columns. Sample i has `histograms[i]` where that is not null, else `values[i]`. */

@@ -2,7 +2,7 @@
 // The module of a command is loaded when the command runs, so that commands do not slow down each other's start.
 import { Command, Option } from 'commander'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { costGroupings, costRanges } from '../../../protocols/http/query-costs.ts'
+import { costGroupings, costRanges } from '../../../protocols/http/usage/query-costs.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import type { MatchKind } from '../../core/model/matcher.ts'

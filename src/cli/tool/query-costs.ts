@@ -1,5 +1,5 @@
 // The output of `query costs`: a line for each row, with the most expensive first, and below a dashboard its panels.
-import type { CostOfPanel, CostRow, QueryCostsData } from '../../../protocols/http/query-costs.ts'
+import type { CostOfPanel, CostRow, QueryCostsData } from '../../../protocols/http/usage/query-costs.ts'
 import { layOutColumns } from '../amtool/columns.ts'
 import { oneLine } from './terminal-text.ts'
 

@@ -2,7 +2,7 @@
 // values are formatted as in prometheus/common's model.
 import { changesApi, type Changes } from '../../../protocols/http/changes.ts'
 import type { QueryData, WireBucket, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
-import { queryCostsApi, type QueryCostsData } from '../../../protocols/http/query-costs.ts'
+import { queryCostsApi, type QueryCostsData } from '../../../protocols/http/usage/query-costs.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { escapeJson } from '../../core/base/escapes.ts'
 import { compareText, quote } from '../../core/model/labels.ts'

@@ -2,11 +2,11 @@
 import { channels } from '../../../protocols/bus/control.ts'
 import type { CostEntry, CostTableName } from '../../../protocols/bus/query-costs.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { tenantsWithin } from '../../core/model/requester.ts'
+import { tenantsWithin } from '../../core/model/usage/requester.ts'
 import type { RequestAll } from '../../replication/peers/request-everyone.ts'
 import { costReport } from '../../storage/query/costs/report.ts'
 import type { QueryService } from '../../storage/query/query-service.ts'
-import type { QueryCostsBackend } from '../../web/api/prometheus/query-costs-route.ts'
+import type { QueryCostsBackend } from '../../web/api/prometheus/usage/query-costs-route.ts'
 
 export type QueryCostsDependencies = Readonly<{
   queries: () => Pick<QueryService, 'costs'>

@@ -15,7 +15,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { Span } from '../../core/base/span.ts'
 import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
-import type { Requester } from '../../core/model/requester.ts'
+import type { Requester } from '../../core/model/usage/requester.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { columnBuffers } from '../../promql/leaf/pack.ts'
@@ -51,7 +51,7 @@ import { withScope } from './scoped-queryable.ts'
 import type { Visibility } from '../shards/shared/isolation.ts'
 import { TenantSlots, type TenantQuota } from './tenant-slots.ts'
 import { plainResults } from '../shards/shared/query-protocol.ts'
-import { costOf, vectorOf } from './rule-vectors.ts'
+import { vectorOf } from './rule-vectors.ts'
 import { withUnsynced } from './unsynced-queryable.ts'
 
 export type QueryServiceOptions = Readonly<{
@@ -477,27 +477,6 @@ export class QueryService {
     }
   }
 
-  /** @param parts one for a query, or one for each query of a batch, among which the work is divided. */
-  #recordCosts(
-    { form, query, batch, scope }: QueryRequest,
-    origin: QueryOrigin | null,
-    { workMs }: Reservation,
-    parts: readonly Readonly<{ samples: SampleCounts }>[],
-  ): void {
-    // An estimate evaluates nothing, and would count a query with `cost=true` twice
-    if (form === 'cost') return
-    const weights = parts.map(({ samples }) => costOf(samples))
-    const msPerWeight = workMs / weights.reduce((sum, weight) => sum + weight, 0)
-    for (const [i, { samples }] of parts.entries())
-      this.costs.record({
-        query: batch?.[i] ?? query,
-        origin,
-        scope,
-        ms: weights[i]! * msPerWeight,
-        samples: samples.read,
-      })
-  }
-
   /**
    * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot
    * and its memory once it has stopped.
@@ -529,7 +508,7 @@ export class QueryService {
 
       this.#evaluate<T>(request, reservation, origin).then(
         (response) => {
-          reservation.onEnd = () => this.#recordCosts(request, origin, reservation, partsOf(response))
+          reservation.onEnd = () => this.costs.recordWork(request, origin, reservation.workMs, partsOf(response))
           // After an abort, the promise is already rejected and nobody will send the response, so its pages are freed
           if (!reservation.aborted)
             resolve(
@@ -543,7 +522,8 @@ export class QueryService {
         (thrown: unknown) => {
           // The queries of a failed batch, and a restarted query, count when they run again
           if (request.batch === undefined && !reservation.isRestarted && !isParseError(thrown))
-            reservation.onEnd = () => this.#recordCosts(request, origin, reservation, [{ samples: noSamples }])
+            reservation.onEnd = () =>
+              this.costs.recordWork(request, origin, reservation.workMs, [{ samples: noSamples }])
           end()
           reject(thrown instanceof Error ? thrown : new Error(String(thrown)))
         },

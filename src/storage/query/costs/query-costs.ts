@@ -3,11 +3,13 @@
 // The last hour and the last day each consist of six periods and the current one. A period has one bounded table for
 // each grouping (cost-table.ts), and is dropped as a whole. report.ts turns the tables into the API's response.
 import type { CostEntry, CostTableName, CostTableRequest } from '../../../../protocols/bus/query-costs.ts'
-import type { CostRange } from '../../../../protocols/http/query-costs.ts'
+import type { CostRange } from '../../../../protocols/http/usage/query-costs.ts'
 import type { QueryOrigin } from '../../../alerting/rules/querying.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
-import { boundedName, cutText, tenantText, type Requester } from '../../../core/model/requester.ts'
+import { boundedName, cutText, tenantText, type Requester } from '../../../core/model/usage/requester.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
+import type { QueryRequest, SampleCounts } from '../../shards/shared/query-protocol.ts'
+import { costOf } from '../rule-vectors.ts'
 import { CostTable, mergeCosts } from './cost-table.ts'
 import { costKey, panelKey } from './keys.ts'
 
@@ -37,6 +39,20 @@ export class QueryCosts {
     this.#clock = clock
     this.#scopeLabel = scopeLabel
     this.#startedMs = clock.monotonicMs()
+  }
+
+  /** @param parts one for a query, or one for each query of a batch, among which the work is divided. */
+  recordWork(
+    { form, query, batch, scope }: QueryRequest,
+    origin: QueryOrigin | null,
+    workMs: number,
+    parts: readonly Readonly<{ samples: SampleCounts }>[],
+  ): void {
+    // An estimate evaluates nothing, and would count a query with `cost=true` twice
+    if (form === 'cost') return
+    const msPerCost = workMs / parts.reduce((sum, { samples }) => sum + costOf(samples), 0)
+    for (const [i, { samples }] of parts.entries())
+      this.record({ query: batch?.[i] ?? query, origin, scope, ms: costOf(samples) * msPerCost, samples: samples.read })
   }
 
   record({ query, origin, scope, ms, samples }: FinishedQuery): void {

@@ -1,8 +1,13 @@
 // Turns the cost tables of a node or a hive into the rows of the API.
 import { unlistedKey, type CostEntry, type CostTableName } from '../../../../protocols/bus/query-costs.ts'
-import type { CostGrouping, CostOfPanel, CostRow, QueryCostsData } from '../../../../protocols/http/query-costs.ts'
+import type {
+  CostGrouping,
+  CostOfPanel,
+  CostRow,
+  QueryCostsData,
+} from '../../../../protocols/http/usage/query-costs.ts'
 import { compareText } from '../../../core/model/labels.ts'
-import { isCutText } from '../../../core/model/requester.ts'
+import { isCutText } from '../../../core/model/usage/requester.ts'
 import { partsOfKey, partsOfPanelKey } from './keys.ts'
 
 export type ReportRequest = Readonly<{
@@ -26,7 +31,7 @@ export async function costReport(
     list
       .filter(({ key }) => key !== unlistedKey && isVisible(partsOfKey(key).tenant))
       .sort((a, b) => b.ms - a.ms || compareText(a.key, b.key))
-  const [entries, tenants, panels] = [visible(lists[0]), visible(lists[1]), visible(lists[2])]
+  const [entries = [], tenants = [], panels = []] = lists.map(visible)
 
   const sum = (field: 'queries' | 'ms' | 'samples'): number => tenants.reduce((total, one) => total + one[field], 0)
   const panelsOf = Map.groupBy(panels, ({ key }) => partsOfPanelKey(key).dashboardKey)

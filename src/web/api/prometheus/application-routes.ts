@@ -14,7 +14,7 @@ import type { Route } from '../edge/routes.ts'
 import { alertmanagerRoutes } from './alertmanager-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
 import { discoveredCounts } from './discovered-counts.ts'
-import { queryCostsRoute } from './query-costs-route.ts'
+import { queryCostsRoute } from './usage/query-costs-route.ts'
 import type { KnownQuery } from './query-routes.ts'
 import { timeText } from './time-text.ts'
 

@@ -1,6 +1,6 @@
 // Finds who has sent a request. Caller and tenant are verified, but any client can name any dashboard.
-import { panelHeaders } from '../../../../protocols/http/query-costs.ts'
-import { boundedName, tenantText, type Requester } from '../../../core/model/requester.ts'
+import { panelHeaders } from '../../../../protocols/http/usage/query-costs.ts'
+import { boundedName, tenantText, type Requester } from '../../../core/model/usage/requester.ts'
 import type { ApiRequest } from '../edge/routes.ts'
 
 type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope' | 'header'>

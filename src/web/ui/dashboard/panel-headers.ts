@@ -1,6 +1,6 @@
 // The headers by which the server adds the cost of a query to its dashboard and panel. They are those of Grafana.
 import type { DashboardData, PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
-import { panelHeaders } from '../../../../protocols/http/query-costs.ts'
+import { panelHeaders } from '../../../../protocols/http/usage/query-costs.ts'
 import type { RequestHeaders } from '../server/api.ts'
 
 /** Proxies limit the size of headers, and the server would cut a longer text anyway. */

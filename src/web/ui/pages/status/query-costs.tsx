@@ -7,7 +7,7 @@ import {
   type CostOfPanel,
   type CostRow,
   type QueryCostsData,
-} from '../../../../../protocols/http/query-costs.ts'
+} from '../../../../../protocols/http/usage/query-costs.ts'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { Choice, Segments } from '../../design/choices.tsx'
 import { classes } from '../../design/classes.ts'

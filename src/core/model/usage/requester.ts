@@ -1,7 +1,7 @@
 // Who has sent a query, for the totals of query costs. All texts are bounded, because clients choose them.
-import { hash } from 'node:crypto'
-import type { Matcher } from './matcher.ts'
-import { Scope, tenantsOf } from './scope.ts'
+import { sha256Hex } from '../../base/digests.ts'
+import type { Matcher } from '../matcher.ts'
+import { Scope, tenantsOf } from '../scope.ts'
 
 export type Requester = Readonly<{
   caller: Readonly<{ kind: 'user' | 'token' | 'address' | 'server'; name: string }>
@@ -25,7 +25,7 @@ const cutEnding = new RegExp(`… \\([0-9a-f]{${hashChars}}\\)$`)
 export function cutText(text: string, charsMax: number): string {
   if (text.length <= charsMax) return text
   // `join` copies the characters, whereas a slice or a concatenation would keep the whole text in memory
-  return [text.slice(0, charsMax).toWellFormed(), '… (', hash('sha256', text).slice(0, hashChars), ')'].join('')
+  return [text.slice(0, charsMax).toWellFormed(), '… (', sha256Hex(text).slice(0, hashChars), ')'].join('')
 }
 
 export const isCutText = (text: string): boolean => cutEnding.test(text)

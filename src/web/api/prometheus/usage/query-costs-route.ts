@@ -6,13 +6,13 @@ import {
   type CostGrouping,
   type CostRange,
   type QueryCostsData,
-} from '../../../../protocols/http/query-costs.ts'
-import type { Scope } from '../../../core/model/scope.ts'
-import { success } from '../edge/envelope.ts'
-import type { Form } from '../edge/form.ts'
-import type { Route } from '../edge/routes.ts'
-import { invalidParameter, limitOf } from './parameters.ts'
-import { timeText } from './time-text.ts'
+} from '../../../../../protocols/http/usage/query-costs.ts'
+import type { Scope } from '../../../../core/model/scope.ts'
+import { success } from '../../edge/envelope.ts'
+import type { Form } from '../../edge/form.ts'
+import type { Route } from '../../edge/routes.ts'
+import { invalidParameter, limitOf } from '../parameters.ts'
+import { timeText } from '../time-text.ts'
 
 export type QueryCostsBackend = (
   request: Readonly<{ by: CostGrouping; range: CostRange; limit: number; scope?: Scope }>,
