@@ -59,7 +59,10 @@ const deadMs = 30_000
 const membersMax = 10_000
 /** The shortest timeout of a suspicion in a small cluster, in probe intervals (memberlist's SuspicionMult). */
 const suspicionMult = 4
-/** Without confirmations, a suspicion lasts this many times its shortest timeout. */
+/**
+ * Without confirmations, a suspicion lasts this many times its shortest timeout. A cluster of fewer than four members
+ * expects no confirmations, and always uses the shortest timeout.
+ */
 const suspicionMaxMult = 6
 
 export class Members {

@@ -197,7 +197,10 @@ export class ProtoReader {
 
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** Writes protobuf sequentially. Zero values are omitted, as in proto3, except by `doubleAlways`. */
+/**
+ * Writes protobuf sequentially. Zero and empty values are omitted, as in proto3, except by `doubleAlways`, `data` and
+ * `message`.
+ */
 export class ProtoWriter extends ByteWriter {
   int64(field: number, value: number): void {
     if (value === 0) return

@@ -1,6 +1,6 @@
 // Chooses the incidents to evict when the store is too large. The tenants that take the most space lose some. Within
-// such a tenant, the rules that take the most lose their oldest, so a flapping rule pushes out nobody else. The alerts
-// of a rule that never fired count as a separate rule.
+// such a tenant, the rules that take the most lose their oldest, so a flapping rule pushes out nobody else. Within each
+// rule, the alerts that never fired count as a separate rule.
 //
 // The choice is expressed as a "floor" for each group (a tenant or one of its rules): a time such that the group's
 // incidents that ended until then are evicted. Nodes exchange floors and keep the highest. A list of evicted ids would

@@ -63,7 +63,10 @@ export function keptAnnotations(annotations: Labels): Labels {
   return kept
 }
 
-/** End reasons by precedence. If two statuses have the same version, the reason that comes later here wins. */
+/**
+ * End reasons by precedence. If nodes end an incident at the same time, their statuses have the same version. The
+ * reason that comes later here then wins, because its node knew more about the end.
+ */
 const endRanks = [undefined, 'unknown', 'expired', 'resolved', 'duplicate'] as const
 
 /** The greater status wins a merge: by version, then by the reason of its end, then the one with the earlier end. */

@@ -51,7 +51,8 @@ const dayOfMonthRange: RangeKind = {
     const odd = [begin, end].find((day) => day === 0 || Math.abs(day) > 31)
     if (odd !== undefined) return `${odd} is not a valid day of the month: out of range`
     if (begin < 0 && end > 0) return 'end day must be negative if start day is negative'
-    // Negative days count from the end of the month. The order of the two days is checked for a month of 28 days
+    // Negative days count from the end of the month, so the order of the two days may depend on the month's length. It
+    // is checked for the shortest month
     const inShortest = (day: number): number => (day < 0 ? 28 + day : day)
     return inShortest(begin) > inShortest(end) ? `end day ${end} is always before start day ${begin}` : null
   },

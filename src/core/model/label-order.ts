@@ -8,7 +8,7 @@ const compareMax = 24
 
 /**
  * Caches the order of the last few lists. A repeated query returns the same label objects again (label-texts.ts), so
- * lists are compared by identity.
+ * lists are compared by identity. A list is cached only if its first label set is expected to recur (`isExpected`).
  */
 const sortedBefore: { labels: readonly Labels[]; rows: Int32Array }[] = []
 const sortedBeforeMax = 4

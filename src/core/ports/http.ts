@@ -3,7 +3,7 @@ import type { Span } from '../base/span.ts'
 import type { HttpClientOptions } from '../model/http-options.ts'
 import type { BodyBuffer } from './body-buffer.ts'
 
-/** HTTP requests to other programs. Adapters: node/http.ts (sockets), simulated/http.ts (virtual network). */
+/** HTTP requests to other programs. Adapters: node/http/http.ts (sockets), simulated/http.ts (virtual network). */
 export interface Http {
   /**
    * A client with certain options. Its requests share connections, which are kept open. Credential files are read when

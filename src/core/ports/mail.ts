@@ -1,7 +1,7 @@
 import type { Cancellation } from '../base/cancel.ts'
 import type { TlsOptions } from '../model/http-options.ts'
 
-/** Sends mail. Adapters: node/mail.ts (SMTP), simulated/mail.ts (virtual servers). */
+/** Sends mail. Adapter: node/mail.ts (SMTP). */
 export interface Mail {
   /**
    * Sends a mail to a server. Resolves when the server has accepted it, with the recipients that it did not accept.

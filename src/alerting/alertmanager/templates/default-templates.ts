@@ -1,6 +1,7 @@
 // The default templates of receivers. Their names and plain texts are Alertmanager's, because users call and replace
 // templates by name, and because programs such as PagerDuty's rules and mail filters parse the texts. The HTML mail is
-// our own. The functions `__label` and `__annotation` escape the service's markup (../receivers/markup.ts).
+// our own. The functions `__label` and `__annotation` escape only as much as the service's `Markup` asks for
+// (../receivers/markup.ts): for most services, annotations keep their formatting.
 
 /** Building blocks that the templates of several receivers call. */
 const shared = `

@@ -26,8 +26,8 @@ type Episode = {
   /** Whether any of its mismatches has had a doubt. */
   hadDoubt: boolean
   /**
-   * The streak of one-sided alerts that this episode belongs to; null until it has ended, or if it fired on both
-   * servers.
+   * The streak of its rule's one-sided alerts that this episode belongs to. Null until the episode has ended, and also
+   * if it fired on both servers or had a doubt.
    */
   streak: Streak | null
   /** Null while nothing speaks against equality. */

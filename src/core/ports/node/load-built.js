@@ -16,8 +16,8 @@ const { constants, Script } = process.getBuiltinModule('node:vm')
 const { crc32 } = process.getBuiltinModule('node:zlib')
 
 /**
- * Set only by the build. It is the path of a file whose appearance makes threads store their code; the main thread
- * stores its own at its end. `never` turns storing off.
+ * The build sets this to the path of a file whose appearance makes threads store their code; the main thread stores
+ * its own at its end. `never` turns storing off, as in the Debian package.
  */
 const keepWhen = process.env['PROMHIVE_KEEP_CODE_WHEN']
 const keepAfterMs = 15_000

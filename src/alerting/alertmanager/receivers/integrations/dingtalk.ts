@@ -1,5 +1,5 @@
 // Sends notifications to DingTalk. This integration is an extension of Promhive.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import { hmacSha256 } from '../../../../core/base/digests.ts'
 import { alwaysPrinted, bool, field, list, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'

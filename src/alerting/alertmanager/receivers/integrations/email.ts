@@ -1,5 +1,5 @@
 // Sends notifications by mail. Source: alertmanager notify/email.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { parseAddress } from '../../../../core/model/net/address.ts'
 import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../../core/schema/http-client.ts'

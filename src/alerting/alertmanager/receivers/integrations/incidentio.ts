@@ -1,5 +1,5 @@
 // Sends notifications to incident.io. Source: alertmanager notify/incidentio.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import {
   alwaysPrinted,
   field,

@@ -1,5 +1,5 @@
 // Creates, updates and closes alerts in Opsgenie. Source: alertmanager notify/opsgenie.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'

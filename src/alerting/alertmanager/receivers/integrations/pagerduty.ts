@@ -1,5 +1,5 @@
 // Triggers and resolves incidents in PagerDuty. Source: alertmanager notify/pagerduty.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import {
   address,
   alwaysPrinted,

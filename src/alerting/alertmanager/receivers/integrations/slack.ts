@@ -1,5 +1,5 @@
 // Sends notifications to Slack. Source: alertmanager notify/slack.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import { Secret } from '../../../../core/base/secret.ts'
 import {
   address,

@@ -1,5 +1,5 @@
 // Sends notifications to Amazon SNS, as signed calls of Publish. Source: alertmanager notify/sns, AWS' query protocol.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import { messageOf } from '../../../../core/base/errors.ts'
 import { hexOf, sha256 } from '../../../../core/base/digests.ts'
 import { escapeQuery } from '../../../../core/base/escapes.ts'

@@ -1,5 +1,5 @@
 // Sends notifications to VictorOps. Source: alertmanager notify/victorops.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 import { alwaysPrinted, field, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'

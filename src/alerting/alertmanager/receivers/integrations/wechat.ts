@@ -1,6 +1,6 @@
 // Sends notifications to WeChat Work. It first requests an access token, which is valid for two hours.
 // Source: alertmanager notify/wechat.
-// `plain` is set if the full message was refused or a template failed: a simpler one is then sent (../plain-form.ts).
+// `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
 
 import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'

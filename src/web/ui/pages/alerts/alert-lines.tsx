@@ -17,7 +17,7 @@ import { alertLink, clockText, countText } from '../../text.ts'
 import { alertValue, lineKeyOf, linesOf, spreadOf, spreadText, type Row } from './alert-rows.ts'
 
 type Shared = Readonly<{
-  /** By the fingerprint of an alert: its last notification, if that failed. */
+  /** By the fingerprint of an alert: its last notification, if that failed and `DeadReceivers` does not report it. */
   lost: ReadonlyMap<string, DecisionResponse>
   /** By the fingerprint of an alert: the time of its last notification. */
   notifiedMs?: ReadonlyMap<string, number>
