@@ -120,7 +120,7 @@ case ${0##*/} in
 esac
 
 # A copy of `shellSettings` in src/cli/allocator.js, which would otherwise start the program a second time
-case ${1:-serve} in serve | try | alertmanager | pushgateway | -*)
+case ${1:-serve} in serve | start | try | alertmanager | pushgateway | -*)
   export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
   export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"
   export MALLOC_TRIM_THRESHOLD_="${MALLOC_TRIM_THRESHOLD_:-1048576}"

@@ -15,7 +15,7 @@ const allocatorSettings = {
 /** Limits the main thread's space for young objects. Other threads have `threadLimits`. */
 const youngSpaceFlag = '--max-semi-space-size=4'
 
-const servers = ['serve', 'try', 'alertmanager', 'pushgateway']
+const servers = ['serve', 'start', 'try', 'alertmanager', 'pushgateway']
 /** The variable that marks a process which has already restarted itself. */
 const restarted = 'PROMHIVE_RESTARTED'
 

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { shellSettings } from '../../src/cli/allocator.js'
+import { missingSettings, shellSettings } from '../../src/cli/allocator.js'
 import { node, program, ServerHome } from '../support/server.ts'
 
 const usual = [
@@ -48,6 +48,10 @@ describe.skipIf(process.platform !== 'linux').each([
     })
     expect(printed.split('\n')).toEqual(expect.arrayContaining(expected))
   })
+})
+
+it('`promhive start` has the settings of `promhive serve`', () => {
+  expect(Object.entries(missingSettings({}, 'start')).map((setting) => setting.join('='))).toEqual(usual)
 })
 
 it('the image has the settings of the package', () => {
