@@ -1,5 +1,5 @@
 // The query behind "what changed" (src/promql/changes/). It plans a range selector for each of its selectors, so it
-// uses the same sources and limits as any other query. But its leaves return profiles (summaries of each series)
+// uses the same sources and limits as every other query. But its leaves return profiles (summaries of each series)
 // instead of samples, and the coordinator ranks the profiles instead of evaluating an expression.
 import type { Changes, SeriesChange } from '../../../protocols/http/changes.ts'
 import type { Steps } from '../../core/base/steps.ts'
