@@ -48,7 +48,7 @@ export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, fil
 
 function immediateLoss(
   metas: readonly BlockMeta[],
-  { timeMs, rules }: StatedRetention,
+  { timeMs, rules, delayMs }: StatedRetention,
   table: ClusterTable,
   nowMs: number,
 ): string | null {
@@ -61,8 +61,11 @@ function immediateLoss(
       'so raise its retention on all nodes'
     )
 
-  const upgrade = upgradeForArrivals(table)
   const isRemovedByRules = rules.some((rule) => (timeMs === 0 || rule.timeMs < timeMs) && ageMs > rule.timeMs)
-  if (upgrade === null || !isRemovedByRules) return null
+  if (!isRemovedByRules) return null
+  if (delayMs === 0) return `${brought}, to which the retention rules would apply at once, so give their file a delay`
+
+  const upgrade = upgradeForArrivals(table)
+  if (upgrade === null) return null
   return `${brought}, to which older nodes would apply the retention rules without a delay, so ${upgrade}`
 }

@@ -272,10 +272,10 @@ describe('join', { timeout }, () => {
     },
   )
 
-  async function bringingSamples(days: number) {
+  async function bringingSamples(days: number, delay = '2d') {
     const path = '/etc/promhive/retention.yml'
     const files = {
-      [path]: 'rules: [{ match: up, time: 1y }, { time: 30d }]',
+      [path]: `{ delay: ${delay}, rules: [{ match: up, time: 1y }, { time: 30d }] }`,
       [mainFile]: 'storage: { tsdb: { retention: { time: 1y } } }',
     }
     const { first, second } = await twoMachines({ words: [`--storage.retention.file=${path}`], files })
@@ -293,6 +293,15 @@ describe('join', { timeout }, () => {
     expect(second.state.output).toMatch(
       /retention is 1y.*\n.*2d after it has found them: all other series from .*30d[^]*passed all checks/,
     )
+  })
+
+  it('needs --force for rules without a delay, unless the samples are young', async () => {
+    const old = await bringingSamples(40, '0s')
+    await expect(old.second.join(old.first)).rejects.toThrow(/40 days old.*rules would apply at once.*--force/)
+
+    const young = await bringingSamples(20, '0s')
+    await young.second.join(young.first)
+    expect(young.second.state.output).not.toContain('samples of its own')
   })
 
   it('brings samples that are too old for a rule only once all members give them the delay', async () => {
