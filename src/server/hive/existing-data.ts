@@ -8,7 +8,10 @@
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { matchingSamples } from '../../storage/bucket/service/kept-samples.ts'
-import { seal, startOver } from '../../storage/data-directory/sealed-blocks.ts'
+import { smallest } from '../../core/base/extremes.ts'
+import { readableMetas } from '../../storage/offline/export/block-sources.ts'
+import { removalWarnings, retentionOf } from '../../storage/retention/stated-retention.ts'
+import { broughtDirectory, seal, startOver } from '../../storage/data-directory/sealed-blocks.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
@@ -72,6 +75,7 @@ export async function prepareExistingData(node: StartingNode): Promise<ExistingD
   const sealForImport = async (): Promise<void> => {
     await sealSamples(node, bucketDeletions, (found) => (missedDeletions = found))
     startOver(disk, dataDirectory)
+    warnOfRetention(node)
   }
   return { foundingShards, sealForImport: bringsSamples ? sealForImport : null, missedDeletions: () => missedDeletions }
 }
@@ -130,6 +134,18 @@ async function sealSamples(
   } finally {
     await storage.close()
   }
+}
+
+/** Logs what the retention will remove of the sealed samples. Only this node's settings are known here. */
+function warnOfRetention({ settings, loaded, deps }: StartingNode): void {
+  // With a bucket, the retention removes only local blocks that have been uploaded
+  if (settings.hasHistory) return
+  const metas = readableMetas(deps.disk, `${broughtDirectory(settings.dataDirectory)}/blocks`)
+  if (metas.length === 0) return
+
+  const addition = { oldestMs: smallest(metas.map(({ minTime }) => minTime)), nowMs: deps.clock.nowMs() }
+  for (const warning of removalWarnings(retentionOf(loaded.config.storage, loaded.retention), addition))
+    deps.logger.warn({}, `This node brings samples of its own into the hive. ${warning}`)
 }
 
 /** Without an id or an origin file, it is unknown which deletions a data directory has missed. */
