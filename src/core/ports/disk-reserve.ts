@@ -78,11 +78,16 @@ export class Room {
   readonly #directory: string
   readonly #keptBytes: number
 
-  constructor(disk: MeasuredDisk, directory: string, kind: WorkKind) {
+  /**
+   * @param kind `resumable` work gets no part of the reserve. It keeps what it has written when it fails, so each
+   * repeat would take another share.
+   */
+  constructor(disk: MeasuredDisk, directory: string, kind: WorkKind | 'resumable') {
     this.#disk = disk
     this.#directory = directory
     const space = disk.space(directory)
-    this.#keptBytes = space === null ? 0 : keptBytes(space, kind)
+    if (space === null) this.#keptBytes = 0
+    else this.#keptBytes = kind === 'resumable' ? reserveBytes(space.totalBytes) : keptBytes(space, kind)
   }
 
   /** Throws STORAGE_FULL if the room is used up, or would be after writing so many more bytes. */

@@ -267,6 +267,13 @@ it('stops before the disk is full, and resumes', async () => {
   await expectEachSampleOnce()
 })
 
+it('takes nothing of the reserve if that is in use already', async () => {
+  const { run, data } = await setUp()
+  const space = () => ({ totalBytes: 1e9, freeBytes: 8e7 })
+  await expect(run({}, { disk: { ...disk, space } })).rejects.toThrow(/needs at least 21 MB more.*\n.*missing from/)
+  expect(blockNames(disk, data)).toEqual([])
+})
+
 it('estimates in a dry run, and changes nothing', async () => {
   const { data, run } = await setUp()
   expect(await run({ dryRun: true })).toMatch(/^Estimated from these windows: 2,200 samples, [\d.]+ KB, \d+s\.$/m)

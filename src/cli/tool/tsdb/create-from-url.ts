@@ -62,7 +62,7 @@ async function estimate(context: Context): Promise<void> {
   const report = new ImportReport(missing, flags.quiet, clock, io)
   const directory = mkdtempSync(`${tmpdir()}/promhive-import-`)
   try {
-    const files = filesIn(directory, report, ports)
+    const files = filesIn(directory, new Room(disk, directory, 'addition'), report, ports)
     const reader = await openReader(context, missing, files, report)
     const result = await estimateImport(missing, plan.blockMs, reader, { ...files, clock, onWindow: report.onProbe })
     if (result.samples === 0) throw noSamples('in these windows')
@@ -118,7 +118,7 @@ async function importMissing(context: Context, dataDirectory: string, directory:
   const missing = uncovered(range, before.imported)
 
   const report = new ImportReport(missing, flags.quiet, clock, io)
-  const files = filesIn(directory, report, ports)
+  const files = filesIn(directory, new Room(disk, directory, 'resumable'), report, ports)
   const prepareBlock = (path: string): void => giveToOwner(dataDirectory, path)
   const staging = new Staging(
     { dataDirectory, blockMs: plan.blockMs, nowMs },
@@ -144,8 +144,8 @@ async function importMissing(context: Context, dataDirectory: string, directory:
     )
 }
 
-function filesIn(directory: string, report: ImportReport, { disk }: ImportPorts): RunBlockDependencies {
-  return { disk, directory, room: new Room(disk, directory, 'addition'), newUlid, onWritten: report.onWritten }
+function filesIn(directory: string, room: Room, report: ImportReport, { disk }: ImportPorts): RunBlockDependencies {
+  return { disk, directory, room, newUlid, onWritten: report.onWritten }
 }
 
 async function openReader(
