@@ -152,17 +152,17 @@ async function foundHive(
   options: MembershipOptions,
   deps: MembershipDependencies,
 ): Promise<void> {
-  // A restored backup says which machine scrapes each loopback target. A string describes damage to that file.
-  const restored = readTargetOwners(deps.disk, restoredOwnersPath(options))
-  if (typeof restored === 'string')
+  // A restored backup says which machine scrapes each loopback target.
+  const { value: restored, problem } = readTargetOwners(deps.disk, restoredOwnersPath(options))
+  if (problem !== null)
     deps.logger.warn(
-      { path: restoredOwnersPath(options), err: restored },
+      { path: restoredOwnersPath(options), err: problem },
       'Cannot read the machines of the restored targets on loopback: repeat `promhive cluster assign` for them',
     )
 
   const first = {
     ...firstTable(options, deps),
-    awaitedOwners: typeof restored === 'string' ? undefined : restored?.nodes,
+    awaitedOwners: restored?.nodes,
   }
   await untilAvailable(deps, () => localTable.create(first), joinDeadlineMs)
   await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)

@@ -327,8 +327,8 @@ export function readSavedTable({
   logger,
 }: Pick<LocalTableDependencies, 'disk' | 'path' | 'logger'>): ClusterTable | null {
   try {
-    const file = readState(disk, path, format)
-    if (typeof file === 'string') throw new Error(file)
+    const { value: file, problem } = readState(disk, path, format)
+    if (problem !== null) throw new Error(problem)
     return file && decodeTable(utf8Bytes(file.table))
   } catch (thrown) {
     if (isShortage(thrown)) throw thrown

@@ -14,6 +14,7 @@ import {
 } from '../../protocols/bus/cluster-table.ts'
 import { targetOwnersFile } from '../../protocols/http/backup-responses.ts'
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
+import type { Result } from '../../src/core/base/result.ts'
 import { list, object } from '../../src/core/base/shape.ts'
 import { machineOf } from '../../src/core/model/net/url.ts'
 import { directoryOf, type Disk } from '../../src/core/ports/disk.ts'
@@ -31,8 +32,8 @@ export function writeTargetOwners(disk: Disk, path: string, table: ClusterTable)
   writeState(disk, path, format, { nodes: namedOwnersOf(table) })
 }
 
-/** Returns null if the file is missing, and an error message if it is damaged. */
-export function readTargetOwners(disk: Disk, path: string): OwnersFile | string | null {
+/** The value is null if the file is missing. A damaged file gives a problem. */
+export function readTargetOwners(disk: Disk, path: string): Result<OwnersFile | null> {
   return readState(disk, path, format)
 }
 

@@ -67,6 +67,7 @@ import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import { uncutSamples } from '../../src/storage/shards/worker/window-block.ts'
 import { offerOlderProgress } from '../../src/storage/shards/shared/older-manifests.ts'
 import { assert } from '../../src/core/base/assert.ts'
+import { failure, success, type Result } from '../../src/core/base/result.ts'
 
 type HandOverHandler = RequestHandler<RequestOf<typeof handOver>, ResponseOf<typeof handOver>>
 
@@ -89,14 +90,14 @@ export function workerRequests(
  * Saves all shards so that other workers can take them over, or returns why that is not possible now.
  * @param isTrial only checks for such a reason.
  */
-function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | string {
+function saveForOthers(state: WorkerState, isTrial: boolean): Result<HandedOver> {
   const { shards, hinted, cuts, deletions, queried } = state
   // Hinted records are in no snapshot, and queries would lack those in memory until the log is back
-  if (!hinted.areSaved) return 'samples are waiting for the log'
-  if (shards.keys().some((id) => cuts.isCutting(id))) return 'a block is being cut'
-  if (!deletions.areWritten) return 'a deletion is not stored yet'
-  if (!isTrial && !shards.values().every(state.snapshot)) return 'a snapshot cannot be written'
-  return { status: status(state), queried: queried.state(), scrub: state.scrub.state() }
+  if (!hinted.areSaved) return failure('samples are waiting for the log')
+  if (shards.keys().some((id) => cuts.isCutting(id))) return failure('a block is being cut')
+  if (!deletions.areWritten) return failure('a deletion is not stored yet')
+  if (!isTrial && !shards.values().every(state.snapshot)) return failure('a snapshot cannot be written')
+  return success({ status: status(state), queried: queried.state(), scrub: state.scrub.state() })
 }
 
 type SeriesOperation =

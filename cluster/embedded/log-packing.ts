@@ -6,6 +6,7 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { announcementBytesOf } from '../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import { limits } from '../../src/core/base/limits.ts'
+import { failure, success, type Result } from '../../src/core/base/result.ts'
 import { encodeSnappy, unsnappy } from '../../protocols/remote/snappy.ts'
 import { kindRecord, kindSnappy, kindZstd } from './log-format.ts'
 
@@ -32,13 +33,13 @@ export function packRecord(record: Uint8Array, compression: LogCompression): Pac
 }
 
 /** Returns the decompressed record, or a description of what is wrong with its body. */
-export function unpackRecord(kind: number, body: Uint8Array): Uint8Array | string {
+export function unpackRecord(kind: number, body: Uint8Array): Result<Uint8Array> {
   try {
-    if (kind === kindRecord) return body
-    if (kind === kindSnappy) return unsnappy(body, limits.walRecordBytesMax)
-    if (kind === kindZstd) return zstdDecompressSync(body, { maxOutputLength: limits.walRecordBytesMax })
-    return `a record of unknown kind ${kind}`
+    if (kind === kindRecord) return success(body)
+    if (kind === kindSnappy) return success(unsnappy(body, limits.walRecordBytesMax))
+    if (kind === kindZstd) return success(zstdDecompressSync(body, { maxOutputLength: limits.walRecordBytesMax }))
+    return failure(`a record of unknown kind ${kind}`)
   } catch (thrown) {
-    return messageOf(thrown)
+    return failure(messageOf(thrown))
   }
 }

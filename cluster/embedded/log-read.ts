@@ -74,11 +74,12 @@ export class LogReader {
           },
         }
       }
-      const record = unpackRecord(head.kind, bytes.subarray(at + recordHeadBytes, at + recordHeadBytes + length))
-      if (typeof record === 'string') {
+      const body = bytes.subarray(at + recordHeadBytes, at + recordHeadBytes + length)
+      const { value: record, problem } = unpackRecord(head.kind, body)
+      if (problem !== null) {
         if (i > 0) break
         return {
-          failure: { kind: 'corrupt', offset: from, why: `${record} in ${run.segment.file.path} at ${position}` },
+          failure: { kind: 'corrupt', offset: from, why: `${problem} in ${run.segment.file.path} at ${position}` },
         }
       }
       unpackedBytes += record.length

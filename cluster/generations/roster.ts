@@ -31,9 +31,7 @@ const pathIn = (dataDirectory: string): string => `${dataDirectory}/cluster/rost
 
 /** Null if the file is missing or damaged. */
 export function readRoster(disk: Disk, dataDirectory: string): RosterState | null {
-  const state = readState(disk, pathIn(dataDirectory), format)
-  const isDamaged = typeof state === 'string'
-  return isDamaged ? null : state
+  return readState(disk, pathIn(dataDirectory), format).value
 }
 
 /** The contacts of all nodes in the table. They get the lowest version, because the table may be outdated. */

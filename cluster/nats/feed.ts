@@ -213,8 +213,8 @@ export class Feed {
     // A record was skipped. Starting over finds out whether the stream still has it.
     if (offset !== this.#nextOffset) return this.#restart()
 
-    const record = decodeRecord(offset, data)
-    if (typeof record === 'string') return this.#fail({ kind: 'corrupt', offset, why: record })
+    const { value: record, problem } = decodeRecord(offset, data)
+    if (problem !== null) return this.#fail({ kind: 'corrupt', offset, why: problem })
     this.#nextOffset++
     this.#missingMsAllowed = missingMsMin
     this.#lastDelivered = { offset, storedAt }

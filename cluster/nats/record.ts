@@ -2,6 +2,7 @@
 // against corruption:
 //   'PHL1' u32 | CRC-32C of the record u32 | publisher f64 | sequence f64 | record …     all little-endian
 import { crc32c } from '../../src/core/base/crc32c.ts'
+import { failure, success, type Result } from '../../src/core/base/result.ts'
 import type { LogRecord } from '../ports.ts'
 
 export const recordHeadBytes = 24
@@ -27,11 +28,11 @@ export function encodeRecord(record: Uint8Array, publisher: number, sequence: nu
  * Decodes a record, or returns why it is invalid. The record may share memory with other messages, because `slice`
  * makes no copy if the message is a Buffer.
  */
-export function decodeRecord(offset: number, message: Uint8Array): LogRecord | string {
-  if (message.length < recordHeadBytes) return `it has ${message.length} bytes`
+export function decodeRecord(offset: number, message: Uint8Array): Result<LogRecord> {
+  if (message.length < recordHeadBytes) return failure(`it has ${message.length} bytes`)
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength)
-  if (view.getUint32(0, true) !== magic) return 'it is no record of this version'
+  if (view.getUint32(0, true) !== magic) return failure('it is no record of this version')
   const bytes = message.slice(recordHeadBytes)
-  if (view.getUint32(4, true) !== crc32c(bytes)) return 'the checksum does not match'
-  return { offset, publisher: view.getFloat64(8, true), sequence: view.getFloat64(16, true), bytes }
+  if (view.getUint32(4, true) !== crc32c(bytes)) return failure('the checksum does not match')
+  return success({ offset, publisher: view.getFloat64(8, true), sequence: view.getFloat64(16, true), bytes })
 }

@@ -29,9 +29,9 @@ export function* convertClassicHistograms(
     if (collecting === null) return null
     const { labels, key, first, exemplars, timeMs } = collecting
     collecting = null
-    const histogram = classic.convert()
+    const histogram = classic.convert().value
     classic.clear()
-    if (typeof histogram === 'string' || checkHistogram(histogram) !== null) return null
+    if (histogram === null || checkHistogram(histogram) !== null) return null
     // exemplars of histograms need a time
     const timed = exemplars.filter((exemplar) => exemplar.timeMs !== null)
     return {

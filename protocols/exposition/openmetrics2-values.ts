@@ -154,9 +154,9 @@ function convertedHistogram(fields: Fields): Histogram {
     if (buckets.at(-1)?.bound !== Infinity) throw bad('classic histogram buckets must include a +Inf threshold')
     for (const { bound, value } of buckets) classic.addBucket(bound, value)
   }
-  const made = classic.convert()
-  if (typeof made === 'string') throw bad(made)
-  return made
+  const { value: histogram, problem } = classic.convert()
+  if (problem !== null) throw bad(problem)
+  return histogram
 }
 
 function nativeHistogram(fields: Fields): Histogram {

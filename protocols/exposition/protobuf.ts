@@ -296,8 +296,8 @@ export class ProtobufCursor implements ExpositionCursor {
     classic.setCount(histogram.countFloat === 0 ? histogram.count : histogram.countFloat)
     classic.setSum(histogram.sum)
     for (const bucket of histogram.buckets) classic.addBucket(bucket.upperBound, bucket.count)
-    const converted = classic.convert()
-    if (typeof converted === 'string') throw new RangeError(`histogram "${this.metadata.family}": ${converted}`)
+    const { value: converted, problem } = classic.convert()
+    if (problem !== null) throw new RangeError(`histogram "${this.metadata.family}": ${problem}`)
     return wireType === 'gaugehistogram' ? { ...converted, counterReset: counterReset.gauge } : converted
   }
 }

@@ -2,6 +2,7 @@
 // a scrape accepts repeated metadata and labels.
 // The input must already have passed the scrape's parser. Source: prometheus/common expfmt/text_parse.go.
 import { hiddenCharacter } from '../../src/core/base/hidden-characters.ts'
+import { failure, success, type Result } from '../../src/core/base/result.ts'
 import { isLegacyLabelName, isLegacyMetricName } from '../../src/core/model/labels.ts'
 import { parseGoFloat } from '../../src/core/model/number-text.ts'
 import type { ExpositionProblem } from './openmetrics-strict.ts'
@@ -81,8 +82,8 @@ function checkMetadata(families: Families, [, kind, written, text = '']: RegExpE
 
 function checkSample(families: Families, line: string): string | null {
   const [start, bareName, brace] = sampleStart.exec(line)!
-  const labels = brace === undefined ? [] : readLabels(line, start.length)
-  if (typeof labels === 'string') return labels
+  const { value: labels, problem: syntaxProblem } = brace === undefined ? success([]) : readLabels(line, start.length)
+  if (syntaxProblem !== null) return syntaxProblem
   const written = bareName ?? labels.find(([, value]) => value === undefined)?.[0]
   if (written === undefined) return 'invalid metric name'
   const name = nameOf(written)
@@ -115,19 +116,20 @@ function isHistogram({ type }: Family): boolean {
 
 /**
  * Reads the labels between the braces, without decoding them. A quoted metric name appears as a label without a value.
- * On a syntax error, returns its description instead.
  */
-function readLabels(line: string, from: number): [name: string, value: string | undefined][] | string {
+function readLabels(line: string, from: number): Result<[name: string, value: string | undefined][]> {
   const labels: [string, string | undefined][] = []
   label.lastIndex = from
   for (let match = label.exec(line); match !== null; match = label.exec(line)) {
     labels.push([match[1]!, match[2]])
     // a scrape accepts labels without a comma between them
     if (match[3] === undefined)
-      return `unexpected end of ${match[2] === undefined ? 'metric name' : 'label value'} "${shown(match[2] ?? match[1]!)}"`
+      return failure(
+        `unexpected end of ${match[2] === undefined ? 'metric name' : 'label value'} "${shown(match[2] ?? match[1]!)}"`,
+      )
     if (match[3] !== ',') break
   }
-  return labels
+  return success(labels)
 }
 
 /** Decodes a name, which may be quoted. Null if it is not UTF-8. */

@@ -8,6 +8,7 @@
 import type { SeriesColumns } from '../storage/shards/shared/operations.ts'
 import { Cancel } from '../core/base/cancel.ts'
 import { messageOf } from '../core/base/errors.ts'
+import { failure, success } from '../core/base/result.ts'
 import type { Rng } from '../core/base/rng.ts'
 import type { SampleBatch } from '../core/model/appender.ts'
 import { counterReset, type Histogram } from '../core/model/histogram.ts'
@@ -204,12 +205,11 @@ export class BulkClient {
     for (const selector of selectors) {
       const pairs = Object.entries(selector)
       const query = `sum({${pairs.map(([name, value]) => `${name}="${value}"`).join()}})`
-      const result = await node.roles.queries.ruleQuery(query, round.timeMs, new Cancel()).catch(messageOf)
-      if (typeof result === 'string' || result.lacks !== undefined) {
-        if (isHealthy)
-          this.#report(
-            `${node.name} cannot evaluate ${query}: ${typeof result === 'string' ? result : 'samples are missing'}`,
-          )
+      const { value: result, problem } = await node.roles.queries
+        .ruleQuery(query, round.timeMs, new Cancel())
+        .then(success, (thrown: unknown) => failure(messageOf(thrown)))
+      if (problem !== null || result.lacks !== undefined) {
+        if (isHealthy) this.#report(`${node.name} cannot evaluate ${query}: ${problem ?? 'samples are missing'}`)
         continue
       }
       this.checked++

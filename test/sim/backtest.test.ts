@@ -9,6 +9,7 @@ import { lonePeer } from '../../src/alerting/alertmanager/shared-state.ts'
 import { Cancel } from '../../src/core/base/cancel.ts'
 import { silentLogger as logger } from '../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../src/core/base/metrics.ts'
+import { success } from '../../src/core/base/result.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { labelsToObject, labelValue } from '../../src/core/model/labels.ts'
 import { momentOf } from '../../src/core/model/moment.ts'
@@ -200,7 +201,7 @@ it.each(seeds)('a backtest equals the live alerts and notifications, seed %i', a
     groups: groupsOf(drafts),
     startMs,
     endMs,
-    routing: { config: routesOf(routes), origin: '' },
+    routing: success({ config: routesOf(routes), origin: '' }),
     evaluationsMax: 10_000,
   }
   const result = await backtest(options, server, new Allowance(60_000, () => performance.now(), new Cancel()))

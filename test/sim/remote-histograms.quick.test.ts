@@ -16,7 +16,7 @@ import { shardsQueryable } from '../../src/storage/query/shards-queryable.ts'
 import { withRemoteRead } from '../../src/storage/query/remote-read/queryable.ts'
 
 const nowMs = 1_699_999_920_000
-const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')
+const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}').value
 const times = Float64Array.of(nowMs)
 const theirs = [
   {

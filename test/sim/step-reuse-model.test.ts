@@ -43,7 +43,7 @@ function randomHistograms(rng: Rng) {
       counts = counts.map((count) => (isReset ? 0 : count) + rng.below(9))
       const count = counts[0] + counts[1] + counts[2]
       const text = `{{schema:${instance === 'c' ? 0 : 1} count:${count} sum:${count / 7} buckets:[${counts.join(' ')}]}}`
-      return { timeMs: dataStartMs + k * 30_000 + i * 1_234, histogram: parseTestHistogram(text).histogram }
+      return { timeMs: dataStartMs + k * 30_000 + i * 1_234, histogram: parseTestHistogram(text).value.histogram }
     })
     return { labels: { __name__: 'latency', job: instance === 'c' ? 'web' : 'api', instance }, samples }
   })

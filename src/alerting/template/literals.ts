@@ -1,4 +1,5 @@
 // Decodes literals of Go: strings, characters and numbers.
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { parseGoFloat } from '../../core/model/number-text.ts'
 import type { NumberConstant } from './ast.ts'
 
@@ -66,38 +67,38 @@ const int64Min = -(1n << 63n)
 const int64Max = (1n << 63n) - 1n
 const uint64Max = (1n << 64n) - 1n
 
-/** Reads a number or a character. Returns an error message if it is malformed. */
+/** Reads a number or a character. */
 export function readNumber(
   text: string,
   from: number,
   kind: 'charConstant' | 'complex' | 'number',
-): NumberConstant | string {
+): Result<NumberConstant> {
   if (kind === 'charConstant') {
     const value = unquote(text)
-    if (value === null || value === '') return 'invalid syntax'
+    if (value === null || value === '') return failure('invalid syntax')
     const code = value.codePointAt(0)!
-    if (String.fromCodePoint(code) !== value) return `malformed character constant: ${text}`
-    return { kind: 'number', from, text, int: BigInt(code), float: code, isComplex: false }
+    if (String.fromCodePoint(code) !== value) return failure(`malformed character constant: ${text}`)
+    return success({ kind: 'number', from, text, int: BigInt(code), float: code, isComplex: false })
   }
-  if (kind === 'complex') return { kind: 'number', from, text, isComplex: true }
+  if (kind === 'complex') return success({ kind: 'number', from, text, isComplex: true })
   if (text.endsWith('i')) {
     const imaginary = parseGoFloat(text.slice(0, -1))
     if (imaginary !== null)
-      return { kind: 'number', from, text, isComplex: true, ...(imaginary === 0 ? { int: 0n, float: 0 } : {}) }
+      return success({ kind: 'number', from, text, isComplex: true, ...(imaginary === 0 ? { int: 0n, float: 0 } : {}) })
   }
   const whole = parseGoInt(text)
   if (whole !== null) {
     const constant = { kind: 'number', from, text, float: Number(whole), isComplex: false } as const
-    if (whole >= int64Min && whole <= int64Max) return { ...constant, int: whole }
+    if (whole >= int64Min && whole <= int64Max) return success({ ...constant, int: whole })
     // Go also accepts unsigned 64-bit numbers, which must not have a sign
-    if (whole <= uint64Max && !/^[+-]/.test(text)) return constant
+    if (whole <= uint64Max && !/^[+-]/.test(text)) return success(constant)
   }
   const float = parseGoFloat(text)
-  if (float === null) return `illegal number syntax: "${text}"`
-  if (!/[.eEpP]/.test(text)) return `integer overflow: "${text}"`
-  if (!Number.isFinite(float)) return `illegal number syntax: "${text}"`
+  if (float === null) return failure(`illegal number syntax: "${text}"`)
+  if (!/[.eEpP]/.test(text)) return failure(`integer overflow: "${text}"`)
+  if (!Number.isFinite(float)) return failure(`illegal number syntax: "${text}"`)
   const asInt = Number.isInteger(float) && Math.abs(float) < 2 ** 63 ? { int: BigInt(float) } : {}
-  return { kind: 'number', from, text, ...asInt, float, isComplex: false }
+  return success({ kind: 'number', from, text, ...asInt, float, isComplex: false })
 }
 
 /**

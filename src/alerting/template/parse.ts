@@ -1,6 +1,7 @@
 // Parses the text of a template. Never throws. An invalid text gives one problem, because Go also stops at the first
 // one. Source of the language: Go's text/template/parse.
 import { utf8Length } from '../../core/base/bytes.ts'
+import type { Result } from '../../core/base/result.ts'
 import { quote } from '../../core/model/labels.ts'
 import type {
   Command,
@@ -411,8 +412,8 @@ class Parser {
       case 'complex':
       case 'number': {
         this.#take()
-        const number: NumberConstant | string = readNumber(token.text, from, token.kind)
-        return typeof number === 'string' ? this.#stop(number) : number
+        const { value, problem }: Result<NumberConstant> = readNumber(token.text, from, token.kind)
+        return problem === null ? value : this.#stop(problem)
       }
       case '(':
         this.#take()

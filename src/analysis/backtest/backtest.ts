@@ -7,6 +7,7 @@
 // and memory of a backtest, and its `pace` lets other work run.
 import type { Backtest, NotificationBacktest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import type { Result } from '../../core/base/result.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelValue, type Labels } from '../../core/model/labels.ts'
 import type { Scope } from '../../core/model/scope.ts'
@@ -47,10 +48,10 @@ export type BacktestOptions = Readonly<{
   startMs: number
   endMs: number
   /**
-   * How the Alertmanager routes alerts, or a text that says why that is unknown. `relabel` is the relabelling for this
+   * How the Alertmanager routes alerts, or why that is unknown. `relabel` is the relabelling for this
    * one Alertmanager, without the global `alert_relabel_configs`.
    */
-  routing: (Omit<Routing, 'relabel'> & Readonly<{ relabel?: Relabel | null }>) | string
+  routing: Result<Omit<Routing, 'relabel'> & Readonly<{ relabel?: Relabel | null }>>
   /** Only alerts within it are routed, because routes for other labels may be those of other tenants. */
   scope?: Scope | undefined
   evaluationsMax: number
@@ -62,7 +63,7 @@ export async function backtest(
   server: BacktestedServer,
   allowance: Allowance,
 ): Promise<Backtest> {
-  const { startMs, endMs, routing } = options
+  const { startMs, endMs } = options
   const scheduled = options.groups.flatMap((group) => schedule(group, options, server))
   if (scheduled.length === 0) throw new PromhiveError('BAD_REQUEST', 'cannot backtest: there is no alerting rule')
 
@@ -98,8 +99,9 @@ export async function backtest(
   for (const text of coverage.lateWarnings()) warnings.push(text)
 
   const replayed = { startMs, endMs, rules, unrecorded: [...coverage.unrecorded] }
-  if (typeof routing === 'string')
-    return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }
+  const { value: routing, problem } = options.routing
+  if (problem !== null)
+    return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${problem}`] }
 
   const fullRouting = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
   return {

@@ -108,8 +108,8 @@ export class RuleReplay {
       await this.#allowance.pace()
       for (const result of results) {
         const slotMs = slots.startMs + this.#evaluations++ * slots.stepMs
-        // Skip an empty result while the rule has no alerts. A result that is a string is an error message.
-        if (typeof result !== 'string' && result.labels.length + this.alerting.active.size === 0) continue
+        const isIdle = result.problem === null && result.value.labels.length === 0 && this.alerting.active.size === 0
+        if (isIdle) continue
         await this.#evaluate(result, slotMs)
         await this.#allowance.pace()
       }
@@ -124,15 +124,15 @@ export class RuleReplay {
     }
   }
 
-  async #evaluate(result: SlotResult, slotMs: number): Promise<void> {
-    if (typeof result === 'string') return this.#fail(result, slotMs)
+  async #evaluate({ value: vector, problem }: SlotResult, slotMs: number): Promise<void> {
+    if (problem !== null) return this.#fail(problem, slotMs)
     try {
-      await this.alerting.evaluate(result, { ...this.#evaluation, timeMs: slotMs })
+      await this.alerting.evaluate(vector, { ...this.#evaluation, timeMs: slotMs })
     } catch (thrown) {
       return this.#fail(evaluationFailure(thrown), slotMs)
     }
     const fired = this.#followPeriods(slotMs)
-    if (fired.length > 0 && this.#described < describedMax) await this.#describe(fired, result, slotMs)
+    if (fired.length > 0 && this.#described < describedMax) await this.#describe(fired, vector, slotMs)
     for (const alert of this.alerting.takeUnsent(slotMs, this.#settings.resendDelayMs, this.#rule.slots.stepMs))
       this.#post(alert, slotMs)
   }

@@ -2,6 +2,7 @@
 // minutes for a month, so range queries fetch many at once. A range query fails if any of its steps does, and is then
 // divided until the failing steps are known.
 import { backtestLimits } from '../../core/base/limits.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Expr } from '../../promql/ast.ts'
 import { traitsOf } from '../../promql/functions/signatures.ts'
@@ -12,7 +13,7 @@ import { BacktestRefusal } from './allowance.ts'
 import { evaluationFailure, instantAt, type Grid, type Series, type Source } from './source.ts'
 
 /** The result of one evaluation, or the error message of its query. */
-export type SlotResult = QueryVector | string
+export type SlotResult = Result<QueryVector>
 
 /** Bounds the size of a response, which is parsed without a pause. */
 const pointsMax = 100_000
@@ -35,20 +36,21 @@ export async function* slotResults(
     const steps = Math.min(wanted, widest, Math.floor((endMs - startMs) / stepMs) + 1)
     const seriesMax = Math.min(backtestLimits.seriesMax, Math.floor(pointsMax / steps))
     const part = steps === 1 ? instantAt(startMs) : { startMs, endMs: startMs + (steps - 1) * stepMs, stepMs }
-    const found = await source(text, part, seriesMax + 1).catch(evaluationFailure)
-    const isComplete = typeof found !== 'string' && found.length <= seriesMax
+    const { value: found, problem } = await source(text, part, seriesMax + 1).then(success, (thrown: unknown) =>
+      failure(evaluationFailure(thrown)),
+    )
+    const isComplete = problem === null && found.length <= seriesMax
     if (!isComplete && steps > 1) {
       wanted = Math.ceil(steps / growth)
       continue
     }
-    if (!isComplete && typeof found !== 'string')
+    if (!isComplete && problem === null)
       throw new BacktestRefusal(
         `a rule with more than ${seriesMax} alerts at once: aggregate or select fewer series in ${shortened(text)}`,
       )
-    yield typeof found === 'string' ? [found] : vectorsOf(found, startMs, stepMs, steps)
+    yield problem === null ? vectorsOf(found, startMs, stepMs, steps).map(success) : [failure(problem)]
     startMs += steps * stepMs
-    wanted =
-      typeof found === 'string' ? 1 : Math.min(steps * growth, Math.floor(pointsMax / 2 / Math.max(1, found.length)))
+    wanted = problem !== null ? 1 : Math.min(steps * growth, Math.floor(pointsMax / 2 / Math.max(1, found.length)))
   }
 }
 

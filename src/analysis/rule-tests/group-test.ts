@@ -11,6 +11,7 @@ import { appendAll } from '../../core/base/append-all.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { silentLogger } from '../../core/base/logger.ts'
 import { MetricsRegistry } from '../../core/base/metrics.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { printTestHistogram } from '../../core/model/histogram-text.ts'
 import {
@@ -65,13 +66,13 @@ export class GroupTest {
   async run(): Promise<readonly string[]> {
     const { features, intervalMs } = this.#options
     const startMs = readStart(this.#test.start_timestamp) ?? 0
-    const storage = openRuleTestStorage(this.#script(), {
+    const { value: storage, problem } = openRuleTestStorage(this.#script(), {
       startMs,
       valuesMax: Math.floor(this.#endMs / this.#sampleIntervalMs) + 1,
       defaultSubqueryStepMs: intervalMs,
       features,
     })
-    if (typeof storage === 'string') return [storage]
+    if (problem !== null) return [problem]
     try {
       const groups = this.#loadGroups(storage)
       if (groups === null) return this.#errors
@@ -225,9 +226,9 @@ export class GroupTest {
     }
     const expected: Sample[] = []
     for (const sample of test.exp_samples) {
-      const read = this.#readSample(sample)
-      if (typeof read === 'string') {
-        this.#errors.push(`${head} err: labels ${quote(sample.labels)}: ${read}`)
+      const { value: read, problem } = this.#readSample(sample)
+      if (problem !== null) {
+        this.#errors.push(`${head} err: labels ${quote(sample.labels)}: ${problem}`)
         return
       }
       expected.push(read)
@@ -241,14 +242,13 @@ export class GroupTest {
     this.#errors.push(`${head}\n        exp: ${printSamples(expected)}\n        got: ${printSamples(got)}`)
   }
 
-  #readSample(sample: ExprTest['exp_samples'][number]): Sample | string {
-    const labels = readMetric(sample.labels)
-    if (typeof labels === 'string') return labels
-    if (sample.histogram === '') return { labels, value: sample.value, histogram: '' }
+  #readSample(sample: ExprTest['exp_samples'][number]): Result<Sample> {
+    const { value: labels, problem } = readMetric(sample.labels)
+    if (problem !== null) return failure(problem)
+    if (sample.histogram === '') return success({ labels, value: sample.value, histogram: '' })
     const histogram = parseExpectedHistogram(sample.histogram)
-    return typeof histogram === 'string'
-      ? histogram
-      : { labels, value: sample.value, histogram: printTestHistogram(histogram) }
+    if (histogram.problem !== null) return histogram
+    return success({ labels, value: sample.value, histogram: printTestHistogram(histogram.value) })
   }
 
   /** With fuzzy_compare, neighbouring floats count as equal. */
@@ -288,13 +288,13 @@ function ordinal(value: number): bigint {
 }
 
 /** Parses `name{label="value"}`. An empty text is the empty label set. */
-function readMetric(text: string): Labels | string {
-  if (text.trim() === '' || text.trim() === '{}') return []
+function readMetric(text: string): Result<Labels> {
+  if (text.trim() === '' || text.trim() === '{}') return success([])
   const { matchers, problems } = parseMetricSelector(text)
-  if (matchers === null) return printQueryProblem(text, problems[0]!)
+  if (matchers === null) return failure(printQueryProblem(text, problems[0]!))
   const odd = matchers.find((matcher) => matcher.kind !== '=')
-  if (odd !== undefined) return `unexpected label matching operator ${quote(odd.kind)}`
-  return labelsFrom(matchers.map(({ name, value }) => [name, value] as const))
+  if (odd !== undefined) return failure(`unexpected label matching operator ${quote(odd.kind)}`)
+  return success(labelsFrom(matchers.map(({ name, value }) => [name, value] as const)))
 }
 
 function printSamples(samples: readonly Sample[]): string {

@@ -1,6 +1,7 @@
 // The storage for `test rules`: series in memory that grow as time passes, an engine that reads them, and rules that
 // write to them.
 import { PromhiveError } from '../../core/base/errors.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import type { AppendResult, Appender, SampleBatch, SeriesHandle } from '../../core/model/appender.ts'
 import { counterReset } from '../../core/model/histogram.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
@@ -35,7 +36,7 @@ export interface RuleTestStorage {
 /**
  * Opens a storage for the series of one `load` command of promqltest's language (`load 1m\n  series values\n …`).
  * The first samples are at `startMs`.
- * @returns the storage, or an error message with the position in the script, `line:column: …`.
+ * @returns the storage, or a problem with its position in the script, `line:column: …`.
  */
 export type OpenRuleTestStorage = (
   script: string,
@@ -46,7 +47,7 @@ export type OpenRuleTestStorage = (
     defaultSubqueryStepMs: number
     features: PromqlFeatures
   }>,
-) => RuleTestStorage | string
+) => Result<RuleTestStorage>
 
 type LoadedSeries = Readonly<{ labels: Labels; samples: readonly LoadedSample[] }>
 type LoadedSample = Readonly<{ timeMs: number; value: number; histogram: Histogram | null }>
@@ -56,22 +57,24 @@ const samplesMax = 50_000_000
 
 /** Series start at `startMs`, with one sample for each interval. */
 export const openRuleTestStorage: OpenRuleTestStorage = (script, options) => {
-  const series = parseLoad(script, options.startMs, options.valuesMax)
-  return typeof series === 'string' ? series : new TestStorage(series, options.defaultSubqueryStepMs, options.features)
+  const { value: series, problem } = parseLoad(script, options.startMs, options.valuesMax)
+  if (problem !== null) return failure(problem)
+  return success(new TestStorage(series, options.defaultSubqueryStepMs, options.features))
 }
 
-/** The series of a `load` command, or an error message. */
-function parseLoad(script: string, startMs: number, valuesMax: number): readonly LoadedSeries[] | string {
+/** The series of a `load` command. */
+function parseLoad(script: string, startMs: number, valuesMax: number): Result<readonly LoadedSeries[]> {
   const { commands, problem } = parseScript(script, valuesMax)
-  if (problem !== null) return placeProblem(script, problem)
+  if (problem !== null) return failure(placeProblem(script, problem))
   const [command] = commands
-  if (command?.kind !== 'load') return 'no "load" command found'
-  return command.series.map(({ labels, values }) => ({
+  if (command?.kind !== 'load') return failure('no "load" command found')
+  const series = command.series.map(({ labels, values }) => ({
     labels,
     samples: values.flatMap(({ omitted, value, histogram }, i) =>
       omitted ? [] : [{ timeMs: startMs + i * command.stepMs, value, histogram }],
     ),
   }))
+  return success(series)
 }
 
 /**
@@ -86,12 +89,13 @@ function placeProblem(script: string, { line, message }: ScriptProblem): string 
   return printProblem(text, first).replace(/^1:/, `${line}:`)
 }
 
-/** Parses a value such as `{{sum:1 count:1}}`. Returns a string if it is invalid. */
-export function parseExpectedHistogram(text: string): Histogram | string {
-  const values = parseSequence(text)
-  if (typeof values === 'string') return values
-  if (values.length !== 1) return `expected 1 value, got ${values.length}`
-  return values[0]!.histogram ?? `expected histogram, got ${values[0]!.omitted ? '_' : values[0]!.value}`
+/** Parses a value such as `{{sum:1 count:1}}`. */
+export function parseExpectedHistogram(text: string): Result<Histogram> {
+  const { value: values, problem } = parseSequence(text)
+  if (problem !== null) return failure(problem)
+  if (values.length !== 1) return failure(`expected 1 value, got ${values.length}`)
+  const { histogram, omitted, value } = values[0]!
+  return histogram === null ? failure(`expected histogram, got ${omitted ? '_' : value}`) : success(histogram)
 }
 
 type Written = { readonly labels: Labels; timeMs: number; value: number; histogram: Histogram | null }

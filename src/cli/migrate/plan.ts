@@ -111,9 +111,9 @@ export const oldUnitsText = (plan: Plan): string =>
     .join(' and ')
 
 export function readMigration(host: Host): Migration | null {
-  const migration = readState(host.disk, recordFile(host), format)
-  if (typeof migration === 'string')
-    throw refusal(`${recordFile(host)} is unusable (${migration}). docs/migration.md has the manual steps`)
+  const { value: migration, problem } = readState(host.disk, recordFile(host), format)
+  if (problem !== null)
+    throw refusal(`${recordFile(host)} is unusable (${problem}). docs/migration.md has the manual steps`)
   return migration
 }
 

@@ -6,6 +6,7 @@ import { Cancel } from '../../core/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { showHidden } from '../../core/base/hidden-characters.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
+import { failure, success } from '../../core/base/result.ts'
 import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { diagnosisPath, type QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import { parseConfig } from '../../config/prometheus-config.ts'
@@ -189,7 +190,7 @@ function sourceOf(client: ApiClient): Source {
 
 /**
  * The routes from the file or the Alertmanager that a flag names, or else from the Alertmanager inside the server. If
- * the latter cannot be read, returns a string with advice for the user.
+ * the latter cannot be read, the problem has advice for the user.
  */
 async function routingOf(
   { server, alertmanagerFile, alertmanagerUrl, envOf }: BacktestFlags,
@@ -203,7 +204,7 @@ async function routingOf(
       env: envOf?.(alertmanagerFile),
     })
     if (config === null) throw invalid(problems)
-    return { config, origin: alertmanagerFile }
+    return success({ config, origin: alertmanagerFile })
   }
 
   const isEmbedded = alertmanagerUrl === ''
@@ -213,16 +214,16 @@ async function routingOf(
   const client = http.client(options)
   try {
     const request = { timeoutMs: statusTimeoutMs, headers: isEmbedded ? server.headers : {} }
-    return {
+    return success({
       ...(await runningRoutes(
         `${base}${isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'}`,
         client,
         request,
       )),
       origin,
-    }
+    })
   } catch (thrown) {
-    if (isEmbedded) return 'give --alertmanager.config.file or --alertmanager.url'
+    if (isEmbedded) return failure('give --alertmanager.config.file or --alertmanager.url')
     throw new PromhiveError('UNAVAILABLE', `cannot read the routes of ${origin}: ${messageOf(thrown)}`, {}, thrown)
   } finally {
     await client.close()

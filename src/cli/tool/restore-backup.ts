@@ -64,8 +64,8 @@ export async function restoreBackup(
 
 /** Names the nodes for which a new hive on the restored directory keeps targets; null if the founder gets them all. */
 export function targetOwnersNotice(disk: Disk, directory: string): string | null {
-  const file = readTargetOwners(disk, `${directory}/${targetOwnersFile}`)
-  if (file === null || typeof file === 'string') return null
+  const file = readTargetOwners(disk, `${directory}/${targetOwnersFile}`).value
+  if (file === null) return null
 
   const owners = file.nodes.filter(({ hashes }) => hashes.length > 0)
   if (owners.every((owner) => owner === file.nodes[0])) return null

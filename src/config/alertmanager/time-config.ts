@@ -1,5 +1,6 @@
 // `time_intervals` of alertmanager.yml, and its older name `mute_time_intervals`. Source: alertmanager
 // timeinterval/timeinterval.go.
+import { failure, success, type Result } from '../../core/base/result.ts'
 import {
   isLocation,
   type InclusiveRange,
@@ -28,17 +29,20 @@ const months = [
 
 type RangeKind = Readonly<{
   /** Returns the value of a range's start or end, or the problem with it. */
-  read: (text: string) => number | string
+  read: (text: string) => Result<number>
   print: (value: number) => string
   /** Returns the problem with a range, or null. */
   check: (range: InclusiveRange) => string | null
 }>
 
-const integer = (word: string): number | string =>
-  /^[+-]?\d+$/.test(word) ? Number(word) : `strconv.Atoi: parsing ${JSON.stringify(word)}: invalid syntax`
+const integer = (word: string): Result<number> =>
+  /^[+-]?\d+$/.test(word)
+    ? success(Number(word))
+    : failure(`strconv.Atoi: parsing ${JSON.stringify(word)}: invalid syntax`)
 
 const weekdayRange: RangeKind = {
-  read: (word) => (weekdays.includes(word) ? weekdays.indexOf(word) : `${word} is not a valid weekday`),
+  read: (word) =>
+    weekdays.includes(word) ? success(weekdays.indexOf(word)) : failure(`${word} is not a valid weekday`),
   print: (value) => weekdays[value]!,
   // any order is valid: friday:monday continues into the next week
   check: () => null,
@@ -60,9 +64,9 @@ const dayOfMonthRange: RangeKind = {
 
 const monthRange: RangeKind = {
   read(word) {
-    if (months.includes(word)) return months.indexOf(word) + 1
-    const value = integer(word)
-    return typeof value === 'number' ? value : `${word} is not a valid month`
+    if (months.includes(word)) return success(months.indexOf(word) + 1)
+    const month = integer(word)
+    return month.problem === null ? month : failure(`${word} is not a valid month`)
   },
   print: String,
   check({ begin, end }) {
@@ -88,9 +92,11 @@ function range({ read, print, check }: RangeKind): Schema<InclusiveRange> {
       if (value === undefined) return undefined
       const members = value.split(':')
       if (members.length > 2) return reader.problem(node.at, path, `couldn't parse range ${value}, invalid format`)
-      const [begin, end = begin] = members.map(read)
-      for (const member of [begin!, end!]) if (typeof member === 'string') return reader.problem(node.at, path, member)
-      const found = Object.freeze({ begin: begin as number, end: end as number })
+      const begin = read(members[0]!)
+      const end = read(members.at(-1)!)
+      if (begin.problem !== null) return reader.problem(node.at, path, begin.problem)
+      if (end.problem !== null) return reader.problem(node.at, path, end.problem)
+      const found = Object.freeze({ begin: begin.value, end: end.value })
       const why = check(found)
       return why === null ? found : reader.problem(node.at, path, why)
     },
@@ -109,10 +115,11 @@ function ranges(kind: RangeKind): Schema<readonly InclusiveRange[] | null> {
   }
 }
 
-/** Converts a time such as `17:00` to minutes since midnight. Returns an error message if it is invalid. */
-function minuteOf(time: string): number | string {
-  if (!/^(([01]\d|2[0-3]):[0-5]\d|24:00)$/.test(time)) return `couldn't parse timestamp ${time}, invalid format`
-  return Number(time.slice(0, 2)) * 60 + Number(time.slice(3))
+/** Converts a time such as `17:00` to minutes since midnight. */
+function minuteOf(time: string): Result<number> {
+  if (!/^(([01]\d|2[0-3]):[0-5]\d|24:00)$/.test(time))
+    return failure(`couldn't parse timestamp ${time}, invalid format`)
+  return success(Number(time.slice(0, 2)) * 60 + Number(time.slice(3)))
 }
 
 const timeRange = struct(
@@ -123,9 +130,9 @@ const timeRange = struct(
       if (start_time === '' || end_time === '') return report(null, 'both start and end times must be provided')
       const start = minuteOf(start_time)
       const end = minuteOf(end_time)
-      if (typeof start === 'string') report('start_time', start)
-      else if (typeof end === 'string') report('end_time', end)
-      else if (start >= end) report(null, 'start time cannot be equal or greater than end time')
+      if (start.problem !== null) report('start_time', start.problem)
+      else if (end.problem !== null) report('end_time', end.problem)
+      else if (start.value >= end.value) report(null, 'start time cannot be equal or greater than end time')
     },
   },
 )
@@ -185,7 +192,7 @@ export function toTimeIntervals(value: NamedIntervalsValue): readonly TimeInterv
       Object.freeze({
         times:
           one.times?.map(({ start_time, end_time }) =>
-            Object.freeze({ startMinute: minuteOf(start_time) as number, endMinute: minuteOf(end_time) as number }),
+            Object.freeze({ startMinute: minuteOf(start_time).value!, endMinute: minuteOf(end_time).value! }),
           ) ?? null,
         weekdays: one.weekdays,
         daysOfMonth: one.days_of_month,

@@ -1,6 +1,7 @@
 // Converts classic histograms (…_bucket, …_sum, …_count) to native ones with custom buckets.
 // Source: prometheus util/convertnhcb; used by scraping (`convert_classic_histograms_to_nhcb`) and by promqltest's
 // load_with_nhcb.
+import { failure, success, type Result } from '../base/result.ts'
 import { counterReset, customBucketsSchema, type Histogram } from './histogram.ts'
 import { compact } from './histogram-arithmetic.ts'
 import { noBuckets, noSpans } from './histogram-buckets.ts'
@@ -67,10 +68,10 @@ export class ClassicHistogram {
   setSum(sum: number): void {
     this.#sum = sum
   }
-  /** The histogram, or an error message. It is an integer histogram if all counts are whole numbers. */
-  convert(): Histogram | string {
-    if (this.#problem !== null) return this.#problem
-    if (!this.#hasCount && this.#bounds.length === 0) return 'missing count'
+  /** The result is an integer histogram if all counts are whole numbers. */
+  convert(): Result<Histogram> {
+    if (this.#problem !== null) return failure(this.#problem)
+    if (!this.#hasCount && this.#bounds.length === 0) return failure('missing count')
     const bounds = this.#bounds.slice()
     const cumulative = this.#counts.slice()
     const count = !this.#hasCount && cumulative.length > 0 ? cumulative[cumulative.length - 1]! : this.#count
@@ -79,7 +80,7 @@ export class ClassicHistogram {
       cumulative.push(count)
     }
     const last = cumulative[cumulative.length - 1]!
-    if (count !== last) return `count mismatch: count=${count} != le=+Inf count=${last}`
+    if (count !== last) return failure(`count mismatch: count=${count} != le=+Inf count=${last}`)
     const isFloat = !cumulative.every(Number.isSafeInteger)
     const customBounds = Float64Array.from(bounds.slice(0, -1))
     const histogram: Histogram = {
@@ -96,7 +97,7 @@ export class ClassicHistogram {
       customBounds: customBounds.length === 0 ? null : customBounds,
       counterReset: counterReset.unknown,
     }
-    return compact(histogram, isFloat ? 0 : 2)
+    return success(compact(histogram, isFloat ? 0 : 2))
   }
 }
 

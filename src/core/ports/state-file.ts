@@ -3,6 +3,7 @@ import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf } from '../base/errors.ts'
 import { isInaccessible } from '../base/file-errors.ts'
+import { failure, success, type Result } from '../base/result.ts'
 import type { Shape } from '../base/shape.ts'
 import { directoryOf, replaceFile, replaceFileAsync, type Disk } from './disk.ts'
 
@@ -35,23 +36,21 @@ function encodeState<T extends object>(format: StateFormat<T>, state: T): Uint8A
   return utf8Bytes(JSON.stringify({ ...state, [checkKey]: crc32c(utf8Bytes(checked(state))) }) + '\n')
 }
 
-/**
- * Returns null if the file is missing, and a string with the problem if it is damaged. Throws if it is inaccessible.
- */
-export function readState<T extends object>(disk: Disk, path: string, format: StateFormat<T>): T | string | null {
-  if (!disk.exists(path)) return null
+/** The value is null if the file is missing. A damaged file gives a problem; an inaccessible one throws. */
+export function readState<T extends object>(disk: Disk, path: string, format: StateFormat<T>): Result<T | null> {
+  if (!disk.exists(path)) return success(null)
   try {
     const { [format.checkKey ?? 'check']: check, ...fields } = JSON.parse(utf8Text(disk.read(path))) as Record<
       string,
       unknown
     >
     const state = format.shape(fields, '')
-    if (check === undefined && format.mayLackCheck?.(state) === true) return state
+    if (check === undefined && format.mayLackCheck?.(state) === true) return success(state)
     return check === crc32c(utf8Bytes(format.checked?.(state) ?? JSON.stringify(fields)))
-      ? state
-      : 'checksum does not match'
+      ? success(state)
+      : failure('checksum does not match')
   } catch (thrown) {
     if (isInaccessible(thrown)) throw thrown
-    return messageOf(thrown)
+    return failure(messageOf(thrown))
   }
 }

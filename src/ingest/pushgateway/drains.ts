@@ -53,11 +53,11 @@ export class DrainRecord {
 
   constructor(deps: DrainRecordDependencies) {
     const { membership, disk, path, logger } = (this.#deps = deps)
-    const stored = readState(disk, path, format)
-    if (typeof stored === 'string')
-      logger.warn({ file: path, err: stored }, 'The record of drained nodes is damaged: starting a new one')
+    const { value: stored, problem } = readState(disk, path, format)
+    if (problem !== null)
+      logger.warn({ file: path, err: problem }, 'The record of drained nodes is damaged: starting a new one')
 
-    if (stored !== null && typeof stored !== 'string') {
+    if (stored !== null) {
       for (const { node, revision } of stored.drains) this.#drains.set(node, revision)
       this.#reconciledRevision = stored.reconciled
       this.#unsharedFrom = stored.unsharedFrom

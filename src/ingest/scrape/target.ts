@@ -16,6 +16,7 @@ import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
 import type { Relabeling } from '../relabel/relabel.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import type { ScrapeOptions } from './options.ts'
 
 export type Target = Readonly<{
@@ -78,10 +79,10 @@ export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, o
   if (address === '') return { problem: 'no address' }
   if (address.includes('/')) return { problem: `${quote(address)} is not a valid hostname` }
 
-  const interval = parseLabelDuration(relabeled, '__scrape_interval__', 'interval')
-  if (typeof interval === 'string') return { problem: interval }
-  const timeout = parseLabelDuration(relabeled, '__scrape_timeout__', 'timeout')
-  if (typeof timeout === 'string') return { problem: timeout }
+  const { value: interval, problem: intervalProblem } = parseLabelDuration(relabeled, '__scrape_interval__', 'interval')
+  if (intervalProblem !== null) return { problem: intervalProblem }
+  const { value: timeout, problem: timeoutProblem } = parseLabelDuration(relabeled, '__scrape_timeout__', 'timeout')
+  if (timeoutProblem !== null) return { problem: timeoutProblem }
   if (timeout > interval) {
     const texts = [labelValue(relabeled, '__scrape_timeout__'), labelValue(relabeled, '__scrape_interval__')]
     return {
@@ -141,10 +142,10 @@ export function populateGroup(options: ScrapeOptions, relabeling: Relabeling, gr
   })
 }
 
-function parseLabelDuration(labels: Labels, name: string, what: string): number | string {
+function parseLabelDuration(labels: Labels, name: string, what: string): Result<number> {
   const { ms, problem } = parseDuration(labelValue(labels, name))
-  if (problem !== null) return `error parsing scrape ${what}: ${problem}`
-  return ms === 0 ? `scrape ${what} cannot be 0` : ms
+  if (problem !== null) return failure(`error parsing scrape ${what}: ${problem}`)
+  return ms === 0 ? failure(`scrape ${what} cannot be 0`) : success(ms)
 }
 
 /** Go's strconv.ParseBool; null if it returns an error. */

@@ -111,8 +111,9 @@ function loadNhcb(command: Command & { kind: 'load' }, storage: MemoryStorage): 
   }
   for (const { labels, at } of found.values())
     for (const [i, classic] of at) {
-      const histogram = classic.convert()
-      if (typeof histogram === 'string') return histogram
+      const converted = classic.convert()
+      if (converted.problem !== null) return converted.problem
+      const histogram = converted.value
       const problem = checkHistogram(histogram)
       if (problem !== null) return problem
       storage.append(labels, i * command.stepMs, histogram.sum, histogram)

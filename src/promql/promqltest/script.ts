@@ -127,13 +127,13 @@ class ScriptReader {
       const startLine = /^(\S+)@st[\t ]+(.*)$/.exec(text)
       if (startLine !== null) {
         if (starts !== null) throw new ScriptError(starts.line, '@st line has no following sample line')
-        const labels = parseMetric(startLine[1]!)
-        if (typeof labels === 'string') throw new ScriptError(at, labels)
+        const { value: labels, problem } = parseMetric(startLine[1]!)
+        if (problem !== null) throw new ScriptError(at, problem)
         starts = { labels, offsets: parseStarts(startLine[2]!, at), line: at }
         continue
       }
-      const parsed = parseSeriesDescription(text, this.#valuesMax)
-      if (typeof parsed === 'string') throw new ScriptError(at, parsed)
+      const { value: parsed, problem } = parseSeriesDescription(text, this.#valuesMax)
+      if (problem !== null) throw new ScriptError(at, problem)
       if (starts !== null && !labelsEqual(starts.labels, parsed.labels))
         throw new ScriptError(starts.line, '@st metric does not match the following sample line metric')
       if (starts !== null && starts.offsets.length !== parsed.values.length)
@@ -214,8 +214,8 @@ class ScriptReader {
         expectedScalar = scalar
         continue
       }
-      const series = parseSeriesDescription(text)
-      if (typeof series === 'string') throw new ScriptError(at, series)
+      const { value: series, problem } = parseSeriesDescription(text)
+      if (problem !== null) throw new ScriptError(at, problem)
       if (series.values.length > 1 && !isRange && rangeVector === null)
         throw new ScriptError(
           at,

@@ -1,6 +1,7 @@
 // Parses series in test files: `metric{label="value"} 1 2+3x4 _ stale {{schema:1 count:3 sum:5 buckets:[1 2]}}x2`.
 // Grammar: prometheus docs/configuration/unit_testing_rules.md and promql/parser (series descriptions).
 // Used by promqltest and by unit tests of rules.
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { counterReset, type CounterReset, type Histogram, type Span } from '../../core/model/histogram.ts'
 import { add, subtract } from '../../core/model/histogram-arithmetic.ts'
 import { noBuckets, noSpans } from '../../core/model/histogram-buckets.ts'
@@ -19,25 +20,23 @@ const blank = /[ \t\r\n]/
 /** Most values that one item can stand for. */
 const repeatMax = 1_000_000
 
-/** The series with its first `valuesMax` values, or an error message. */
-export function parseSeriesDescription(line: string, valuesMax = Infinity): SeriesDescription | string {
+/** The series with its first `valuesMax` values. */
+export function parseSeriesDescription(line: string, valuesMax = Infinity): Result<SeriesDescription> {
   const end = metricEnd(line)
   const labels = parseMetric(line.slice(0, end))
-  if (typeof labels === 'string') return labels
+  if (labels.problem !== null) return labels
   const values = parseSequence(line.slice(end), valuesMax)
-  return typeof values === 'string' ? values : { labels, values }
+  if (values.problem !== null) return values
+  return success({ labels: labels.value, values: values.value })
 }
 
-/**
- * Parses a metric such as `up{job="x"}`, or returns an error message. Only `=` matchers are allowed, each for another
- * label.
- */
-export function parseMetric(text: string): Labels | string {
+/** Parses a metric such as `up{job="x"}`. Only `=` matchers are allowed, each for another label. */
+export function parseMetric(text: string): Result<Labels> {
   const { matchers, problems } = parseMetricSelector(text)
-  if (matchers === null) return problems[0]?.message ?? 'bad metric'
+  if (matchers === null) return failure(problems[0]?.message ?? 'bad metric')
   for (const matcher of matchers)
-    if (matcher.kind !== '=') return `label ${matcher.name} needs "=", has "${matcher.kind}"`
-  return labelsFrom(matchers.map((matcher) => [matcher.name, matcher.value] as const))
+    if (matcher.kind !== '=') return failure(`label ${matcher.name} needs "=", has "${matcher.kind}"`)
+  return success(labelsFrom(matchers.map((matcher) => [matcher.name, matcher.value] as const)))
 }
 
 /** End of the metric: after its closing brace, or at the first space if it has none. */
@@ -69,15 +68,15 @@ const number = String.raw`(?:[0-9][0-9_]*\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(
 const floatItem = new RegExp(String.raw`^([+-]?${number}|stale)(?:([+-]${number})?x([0-9]+))?$`)
 
 /**
- * Parses the items after the metric, or returns an error message. Values beyond `valuesMax` are left out, because tests
+ * Parses the items after the metric. Values beyond `valuesMax` are left out, because tests
  * write `0x10000000` (0, repeated ten million times) to mean "forever".
  */
-export function parseSequence(text: string, valuesMax = Infinity): SequenceValue[] | string {
+export function parseSequence(text: string, valuesMax = Infinity): Result<SequenceValue[]> {
   const out: SequenceValue[] = []
   let at = 0
   for (;;) {
     while (at < text.length && blank.test(text[at]!)) at++
-    if (at >= text.length) return out
+    if (at >= text.length) return success(out)
     let end: number
     let problem: string | null
     if (text.startsWith('{{', at)) {
@@ -88,7 +87,7 @@ export function parseSequence(text: string, valuesMax = Infinity): SequenceValue
       while (end < text.length && !blank.test(text[end]!)) end++
       problem = parseFloatItem(text.slice(at, end), out, valuesMax - out.length)
     }
-    if (problem !== null) return problem
+    if (problem !== null) return failure(problem)
     at = end
   }
 }
@@ -141,12 +140,12 @@ function parseHistogramItem(item: string, out: SequenceValue[], most: number): s
   const match = /^(\{\{[^}]*\}\})(?:([+-])(\{\{[^}]*\}\}))?(?:x([0-9]+))?$/.exec(item)
   if (match === null || (match[2] !== undefined && match[4] === undefined))
     return `unexpected ${quote(item)} in series values`
-  const base = parseTestHistogram(match[1]!)
-  if (typeof base === 'string') return base
+  const { value: base, problem: baseProblem } = parseTestHistogram(match[1]!)
+  if (baseProblem !== null) return baseProblem
   const times = Math.min(most - 1, match[4] === undefined ? 0 : Number(match[4]))
   if (times > repeatMax) return `"${item}" stands for ${times} values, limit is ${repeatMax}`
-  const step = match[3] === undefined ? null : parseTestHistogram(match[3])
-  if (typeof step === 'string') return step
+  const { value: step, problem: stepProblem } = match[3] === undefined ? success(null) : parseTestHistogram(match[3])
+  if (stepProblem !== null) return stepProblem
   let { histogram } = base
   const hintSet = step === null ? base.hintSet : step.hintSet
   for (let i = 0; i <= times; i++) {
@@ -173,7 +172,7 @@ const hints: Readonly<Record<string, CounterReset>> = {
  * `{{schema:1 count:3 sum:5 z_bucket:1 z_bucket_w:0.5 offset:2 buckets:[1 2] n_offset:1 n_buckets:[3]
  * counter_reset_hint:gauge}}`
  */
-export function parseTestHistogram(text: string): { histogram: Histogram; hintSet: boolean } | string {
+export function parseTestHistogram(text: string): Result<{ histogram: Histogram; hintSet: boolean }> {
   const body = text.slice(2, -2)
   const fields = new Map<string, string>()
   const pattern = /\s*([a-z_]+):(\[[^\]]*\]|[^\s[\]]+)/y
@@ -182,8 +181,10 @@ export function parseTestHistogram(text: string): { histogram: Histogram; hintSe
     pattern.lastIndex = at
     const match = pattern.exec(body)
     if (match === null)
-      return `unexpected "${body.slice(at).trim()}" in histogram description, expected a key, e.g. buckets:[5 10 7]`
-    if (fields.has(match[1]!)) return `duplicate key "${match[1]}" in histogram`
+      return failure(
+        `unexpected "${body.slice(at).trim()}" in histogram description, expected a key, e.g. buckets:[5 10 7]`,
+      )
+    if (fields.has(match[1]!)) return failure(`duplicate key "${match[1]}" in histogram`)
     fields.set(match[1]!, match[2]!)
   }
   const problems: string[] = []
@@ -224,7 +225,7 @@ export function parseTestHistogram(text: string): { histogram: Histogram; hintSe
   }
   for (const name of fields.keys())
     if (!histogramKeys.has(name)) problems.push(`unknown key "${name}" in histogram description`)
-  return problems[0] ?? { histogram, hintSet: hint !== undefined }
+  return problems.length > 0 ? failure(problems[0]!) : success({ histogram, hintSet: hint !== undefined })
 }
 
 const histogramKeys: ReadonlySet<string> = new Set([

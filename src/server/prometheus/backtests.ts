@@ -7,6 +7,7 @@ import type { BacktestBackend, BacktestRequest } from '../../web/api/prometheus/
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
+import { failure, success } from '../../core/base/result.ts'
 import { releasePages } from '../../core/base/memory/shared-pages.ts'
 import { parseRuleFile } from '../../config/rule-files.ts'
 import { labelsFrom } from '../../core/model/labels.ts'
@@ -174,33 +175,33 @@ export class ServerBacktests implements BacktestBackend {
     }
   }
 
-  /** The routes of the embedded or of an external Alertmanager, or a string that says why none are available. */
+  /** The routes of the embedded or of an external Alertmanager, or why none are available. */
   async #routing(signal: Cancellation): Promise<BacktestOptions['routing']> {
     const { settings, alertmanager, ownAlertmanagerConfig, alertmanagerConnections } = this.#deps
     const own = ownAlertmanagerConfig()
-    if (own !== null && alertmanager === null) return 'the embedded Alertmanager has its own users'
+    if (own !== null && alertmanager === null) return failure('the embedded Alertmanager has its own users')
     if (own !== null)
-      return {
+      return success({
         config: own.config,
         saved: own.saved,
         tenancy: own.tenancy,
         origin: 'the embedded Alertmanager',
         retentionMs: settings.flags['alertmanager.data.retention'],
-      }
+      })
 
     let problem = 'this server sends alerts to no Alertmanager'
     for (const { url, client, timeoutMs, relabel } of alertmanagerConnections().slice(0, alertmanagersTried)) {
       const origin = `the Alertmanager at ${new URL(url).host}`
       try {
-        return {
+        return success({
           ...(await runningRoutes(url.replace(/alerts$/, 'status'), client, { timeoutMs, signal })),
           origin,
           relabel,
-        }
+        })
       } catch (thrown) {
         problem = `cannot read the routes of ${origin}: ${messageOf(thrown)}`
       }
     }
-    return problem
+    return failure(problem)
   }
 }

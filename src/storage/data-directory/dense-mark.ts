@@ -26,16 +26,18 @@ export function denseNotice(directory: string): string {
  */
 export function isUsedByServer(disk: Disk, directory: string): boolean {
   const own = `${directory}/promhive`
-  return disk.exists(own) && (disk.list(own).join() !== 'layout.json' || hasLayout(disk, directory))
+  if (!disk.exists(own)) return false
+  const hasOnlyStub = disk.list(own).join() === 'layout.json' && !hasLayout(disk, directory)
+  return !hasOnlyStub
 }
 
 /** Marks a snapshot, or a data directory that is not in use. */
 export function markDense(disk: Disk, directory: string): void {
   const own = `${directory}/promhive`
-  const layout = readLayout(disk, `${own}/layout.json`)
-  // A string says why the file is unusable. Without a valid layout, as in a snapshot, only a stub is written
-  if (typeof layout !== 'string') return writeLayout(disk, own, { ...layout, version: denseLayout.version })
+  const layout = readLayout(disk, `${own}/layout.json`).value
+  if (layout !== null) return writeLayout(disk, own, { ...layout, version: denseLayout.version })
 
+  // Without a valid layout, as in a snapshot, only a stub is written
   makeDurableDirectory(disk, own)
   replaceFile(disk, `${own}/layout.json`, utf8Bytes(layoutStub))
 }
@@ -47,7 +49,6 @@ export function unmarkDense(disk: Disk, directory: string): void {
   if (!isUsedByServer(disk, directory)) return disk.remove(own)
   if (!hasLayout(disk, directory)) return disk.remove(`${own}/layout.json`)
 
-  const layout = readLayout(disk, `${own}/layout.json`)
-  if (typeof layout !== 'string' && layout.version === denseLayout.version)
-    writeLayout(disk, own, { ...layout, version: layoutVersion })
+  const layout = readLayout(disk, `${own}/layout.json`).value
+  if (layout?.version === denseLayout.version) writeLayout(disk, own, { ...layout, version: layoutVersion })
 }

@@ -4,6 +4,7 @@ import { utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../../core/base/shape.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { listNumbered } from '../../core/ports/foreign-files.ts'
@@ -62,8 +63,7 @@ export function hasLayout(disk: Disk, dataDirectory: string): boolean {
 
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */
 export function shardsOf(disk: Disk, dataDirectory: string): number | null {
-  const layout = readLayout(disk, `${dataDirectory}/promhive/layout.json`)
-  return typeof layout === 'string' ? null : layout.shards
+  return readLayout(disk, `${dataDirectory}/promhive/layout.json`).value?.shards ?? null
 }
 
 /**
@@ -79,9 +79,8 @@ export function openLayout(
   isInHive = false,
 ): Readonly<{ layout: Layout; damaged: boolean }> {
   const path = `${promhiveDirectory}/layout.json`
-  const stored = readLayout(disk, path)
-  if (typeof stored !== 'string') return { layout: stored, damaged: false }
-  const problem = stored
+  const { value: stored, problem } = readLayout(disk, path)
+  if (problem === null) return { layout: stored, damaged: false }
 
   const shardNames = listNumbered(disk, `${promhiveDirectory}/shards`)
   const hasLog = disk.list(`${promhiveDirectory}/log`).some((name) => name.includes('.log'))
@@ -109,12 +108,13 @@ export function openLayout(
   return { layout: { ...newLayout, shards, clean: false }, damaged: true }
 }
 
-/** Returns the layout, or a string with the problem if the file is missing or damaged. */
-export function readLayout(disk: Disk, path: string): Layout | string {
-  const layout = readState(disk, path, format) ?? 'the file is missing'
-  if (typeof layout !== 'string' && (layout.shards & (layout.shards - 1)) !== 0)
-    return `${layout.shards} shards are not a power of two`
-  return layout
+/** A missing file is a problem, like a damaged one. */
+export function readLayout(disk: Disk, path: string): Result<Layout> {
+  const { value: layout, problem } = readState(disk, path, format)
+  if (problem !== null) return failure(problem)
+  if (layout === null) return failure('the file is missing')
+  if ((layout.shards & (layout.shards - 1)) !== 0) return failure(`${layout.shards} shards are not a power of two`)
+  return success(layout)
 }
 
 export function writeLayout(disk: Disk, directory: string, layout: Layout): void {

@@ -18,8 +18,8 @@ export function writeMigrationSource(disk: Disk, dataDirectory: string, source: 
 
 /** Whether the disk is getting full while Prometheus' old blocks are still on it. */
 export function isFinishDue(disk: Disk, dataDirectory: string): boolean {
-  const source = readState(disk, migrationSourceFile(dataDirectory), format)
-  if (source === null || typeof source === 'string' || !source.sharesDisk) return false
+  const source = readState(disk, migrationSourceFile(dataDirectory), format).value
+  if (source === null || !source.sharesDisk) return false
 
   const space = disk.space(dataDirectory)
   if (space === null) return false

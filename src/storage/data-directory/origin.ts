@@ -69,12 +69,8 @@ export function usedBuckets({ disk, dataDirectory }: Files): UsedBuckets {
 
 /** The stored identity or, if its file is missing or damaged, the one that the origin gives. */
 function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
-  const stored = readIdentityFile(disk, historyDirectory(dataDirectory))
-  return (
-    (typeof stored === 'string' ? null : stored) ??
-    identityOfOrigin(readOrigin(disk, dataDirectory, silentLogger)) ??
-    noIdentity
-  )
+  const stored = readIdentityFile(disk, historyDirectory(dataDirectory)).value
+  return stored ?? identityOfOrigin(readOrigin(disk, dataDirectory, silentLogger)) ?? noIdentity
 }
 
 /**

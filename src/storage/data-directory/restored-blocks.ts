@@ -33,9 +33,9 @@ export function recordRestoredBlocks(disk: Disk, directory: string): void {
  */
 export function restoredKeys(disk: Disk, directory: string, logger: Logger): readonly string[] {
   const path = pathIn(directory)
-  const found = readState(disk, path, format)
-  if (typeof found !== 'string') return found?.keys ?? []
+  const { value: found, problem } = readState(disk, path, format)
+  if (problem === null) return found?.keys ?? []
 
-  logger.warn({ path, err: found }, 'the file is damaged: deletions since the backup are not repeated')
+  logger.warn({ path, err: problem }, 'the file is damaged: deletions since the backup are not repeated')
   return []
 }

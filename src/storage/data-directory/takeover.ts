@@ -11,6 +11,7 @@
 // the WAL, and accepts them afterwards.
 import { momentOf, printMoment } from '../../core/model/moment.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import type { Appender, ExemplarSample, HistogramSample, SeriesHandle } from '../../core/model/appender.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { SampleColumns } from '../../core/model/samples.ts'
@@ -65,17 +66,17 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
   if (!hasHead(disk, dataDirectory)) return null
 
   const head = headState(disk, dataDirectory)
-  const record = readRecord(disk, recordPath(dataDirectory))
-  if (record.why !== null) {
+  const record = readRecordedHead(disk, recordPath(dataDirectory))
+  if (record.problem !== null) {
     // The file is written at the end of a takeover. Samples that have been deleted since must not come back
     const hint = 'where a Prometheus has run on the directory since, remove the file'
     logger.warn(
-      { file: recordPath(dataDirectory), err: record.why, hint },
+      { file: recordPath(dataDirectory), err: record.problem, hint },
       'The record of the import is damaged: nothing is imported again',
     )
     return { series: 0, samples: 0, refused: 0, damages: 1 }
   }
-  if (record.head === head) return null
+  if (record.value === head) return null
 
   const takeover = await appendHead(dataDirectory, deps)
   writeRecord(disk, recordPath(dataDirectory), head)
@@ -129,8 +130,8 @@ async function appendHead(dataDirectory: string, deps: TakeoverDependencies): Pr
  * damaged.
  */
 export function isTakenOver(disk: Disk, dataDirectory: string): boolean {
-  const { head, why } = readRecord(disk, recordPath(dataDirectory))
-  return why !== null || head === headState(disk, dataDirectory)
+  const { value: head, problem } = readRecordedHead(disk, recordPath(dataDirectory))
+  return problem !== null || head === headState(disk, dataDirectory)
 }
 
 /**
@@ -138,7 +139,7 @@ export function isTakenOver(disk: Disk, dataDirectory: string): boolean {
  * on this evidence, so a damaged record does not count here.
  */
 export function hasTakenOver(disk: Disk, dataDirectory: string, original: string): boolean {
-  return readRecord(disk, recordPath(dataDirectory)).head === headState(disk, original)
+  return readRecordedHead(disk, recordPath(dataDirectory)).value === headState(disk, original)
 }
 
 function recordPath(dataDirectory: string): string {
@@ -313,10 +314,10 @@ const recordFormat: StateFormat<Readonly<{ version: number; head: string }>> = {
   mayLackCheck: ({ version }) => version === 1,
 }
 
-/** Reads the record of a takeover. `head` is null if there was none; `why` is the problem of the record, or null. */
-function readRecord(disk: Disk, path: string): { head: string | null; why: string | null } {
-  const record = readState(disk, path, recordFormat)
-  return typeof record === 'string' ? { head: null, why: record } : { head: record?.head ?? null, why: null }
+/** Reads the state of the head that a takeover has recorded. The value is null if there was no takeover. */
+function readRecordedHead(disk: Disk, path: string): Result<string | null> {
+  const { value: record, problem } = readState(disk, path, recordFormat)
+  return problem === null ? success(record?.head ?? null) : failure(problem)
 }
 
 function writeRecord(disk: Disk, path: string, head: string): void {

@@ -15,8 +15,8 @@ const pathOf = (dataDirectory: string): string => `${dataDirectory}/promhive/wor
 
 export function readWorkerCount(disk: Disk, dataDirectory: string): number {
   try {
-    const state = readState(disk, pathOf(dataDirectory), format)
-    return state === null || typeof state === 'string' ? 1 : Math.max(1, state.workers)
+    const state = readState(disk, pathOf(dataDirectory), format).value
+    return state === null ? 1 : Math.max(1, state.workers)
   } catch {
     // Opening the storage reports a directory that cannot be read
     return 1

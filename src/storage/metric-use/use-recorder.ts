@@ -122,10 +122,10 @@ export class UseRecorder {
   /** Throws if the file cannot be read now, so that it is not replaced by an empty record. */
   #load(): void {
     if (this.#isLoaded) return
-    const state = readState(this.#deps.disk, this.#path, format)
-    if (typeof state === 'string')
+    const { value: state, problem } = readState(this.#deps.disk, this.#path, format)
+    if (problem !== null)
       this.#deps.logger.warn(
-        { file: this.#path, err: state },
+        { file: this.#path, err: problem },
         'The record of used metrics is damaged. No metric counts as unused for a week',
       )
     else if (state !== null) this.#table.merge(state.metrics)

@@ -14,8 +14,7 @@ const pathIn = (dataDirectory: string): string => `${dataDirectory}/promhive/exp
 
 /** Blocks that end by this time have expired. -Infinity if the record is missing or damaged. */
 export function expiredUntilMs(disk: Disk, dataDirectory: string): number {
-  const record = readState(disk, pathIn(dataDirectory), format)
-  return record === null || typeof record === 'string' ? -Infinity : record.untilMs
+  return readState(disk, pathIn(dataDirectory), format).value?.untilMs ?? -Infinity
 }
 
 /** Does nothing unless the directory comes from a Prometheus. Never throws, because retention must free a full disk. */
@@ -35,8 +34,7 @@ const emptiedFormat = { shape: object({ ranges: list(object({ minTime: integer, 
 const emptiedPathIn = (dataDirectory: string): string => `${dataDirectory}/promhive/emptied.json`
 
 function emptiedRanges(disk: Disk, dataDirectory: string): Times[] {
-  const record = readState(disk, emptiedPathIn(dataDirectory), emptiedFormat)
-  return record === null || typeof record === 'string' ? [] : record.ranges
+  return readState(disk, emptiedPathIn(dataDirectory), emptiedFormat).value?.ranges ?? []
 }
 
 export function wasEmptied(disk: Disk, dataDirectory: string, { minTime, maxTime }: Times): boolean {

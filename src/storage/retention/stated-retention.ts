@@ -42,8 +42,7 @@ const pathIn = (dataDirectory: string): string => `${dataDirectory}/promhive/ret
 
 /** Null if no server has run in the directory, or if the file cannot be read. */
 export function readStatedRetention(disk: Disk, dataDirectory: string): StatedRetention | null {
-  const found = ifUsable(() => readState(disk, pathIn(dataDirectory), format))
-  return typeof found === 'string' ? null : found
+  return ifUsable(() => readState(disk, pathIn(dataDirectory), format).value)
 }
 
 /** Never throws, because a server must also start on a full disk. */

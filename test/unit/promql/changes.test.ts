@@ -22,7 +22,7 @@ function changesOf(
 ) {
   const storages = Array.from({ length: shards }, () => new MemoryStorage())
   for (const [i, line] of lines.entries()) {
-    const { labels, values } = parseSeriesDescription(line)
+    const { labels, values } = parseSeriesDescription(line).value
     for (const [k, { omitted, value, histogram }] of values.entries())
       if (!omitted) storages[i % shards].append(labels, (k + 1) * minuteMs, histogram?.sum ?? value, histogram)
   }

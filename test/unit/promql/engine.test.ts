@@ -32,8 +32,10 @@ function storages(): { one: MemoryStorage; three: MemoryStorage[] } {
     let value = 0
     for (let i = 0; i < 60; i++) {
       value = rng.chance(0.03) ? 0 : value + rng.next()
-      const h = parseTestHistogram(`{{schema:${n % 3} count:${i * 3} sum:${i} buckets:[${i} ${i} ${i}]}}`)
-      if (typeof h === 'string') throw new Error(h)
+      const { value: h, problem } = parseTestHistogram(
+        `{{schema:${n % 3} count:${i * 3} sum:${i} buckets:[${i} ${i} ${i}]}}`,
+      )
+      if (problem !== null) throw new Error(problem)
       for (const to of [one, three[n % 3]!]) to.append(labels, i * 15_000, value, n < 24 ? null : h.histogram)
     }
   }
@@ -201,7 +203,7 @@ it.each([
   { name: 'in the last window only', query: 'sum_over_time(x[2h])', histogramAt: 4_000 },
 ])('checks the deadline among floats with one histogram $name', ({ query, histogramAt }) => {
   const mixed = new MemoryStorage()
-  const { histogram } = parseTestHistogram('{{count:1 sum:1 buckets:[1]}}')
+  const { histogram } = parseTestHistogram('{{count:1 sum:1 buckets:[1]}}').value
   for (let i = 0; i <= 4_000; i++) mixed.append(['__name__', 'x'], i * 1_000, i, i === histogramAt ? histogram : null)
 
   let polls = 0
@@ -212,7 +214,7 @@ it.each([
 
 it('looks at cancellation while it makes classic series of native histograms', () => {
   const long = new MemoryStorage()
-  const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')
+  const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}').value
   for (let i = 0; i < 8_000; i++) long.append(['__name__', 'x'], i * 1_000, 0, histogram)
   const features = {
     delayedNameRemoval: false,
@@ -322,7 +324,7 @@ it('gives the same values as columns, with gaps and what is no number', () => {
 it('classic selectors find native histograms with custom buckets', () => {
   const storage = new MemoryStorage()
   const at = (minute, labels, text) => {
-    const { histogram } = text === null ? { histogram: null } : parseTestHistogram(text)
+    const { histogram } = text === null ? { histogram: null } : parseTestHistogram(text).value
     storage.append(
       labelsFromObject({ __name__: 'wait', job: 'a', ...labels }),
       minute * 60_000,
@@ -359,7 +361,7 @@ it('classic selectors find native histograms with custom buckets', () => {
 const twoSteps = { ...times, startMs: 0, endMs: 60_000, stepMs: 60_000 }
 const asClassic = { ...twoSteps, features: { nativeAsClassic: true } }
 const customBuckets = (bound: number) =>
-  parseTestHistogram(`{{schema:-53 custom_values:[${bound}] count:3 sum:5 buckets:[1 2]}}`).histogram
+  parseTestHistogram(`{{schema:-53 custom_values:[${bound}] count:3 sum:5 buckets:[1 2]}}`).value.histogram
 const valuesOf = ({ value }: QueryResult): string[] =>
   matrixSeries(value).map(({ labels, values }) => `${printLabels(labels)} ${values.join(' ')}`)
 const valuesFrom = (source: SeriesSource, query: string, options = twoSteps): string[] =>
@@ -367,7 +369,7 @@ const valuesFrom = (source: SeriesSource, query: string, options = twoSteps): st
 
 it.each([
   ['a staleness marker', staleNaN, null],
-  ['a stale histogram', staleNaN, { ...parseTestHistogram('{{}}').histogram, sum: staleNaN }],
+  ['a stale histogram', staleNaN, { ...parseTestHistogram('{{}}').value.histogram, sum: staleNaN }],
   ['a change of bounds', 5, customBuckets(2)],
 ])('a classic series that is made from a native histogram ends at %s', (_, value, histogram) => {
   const storage = new MemoryStorage()

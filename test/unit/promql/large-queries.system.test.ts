@@ -92,7 +92,7 @@ it('ends arithmetic on scalars over many steps at the deadline', () => {
 
 it('reserves computed histograms at once, also among many selectors', () => {
   const storage = new MemoryStorage()
-  const { histogram } = parseTestHistogram(`{{count:160 sum:1 buckets:[${'1 '.repeat(160)}]}}`)
+  const { histogram } = parseTestHistogram(`{{count:160 sum:1 buckets:[${'1 '.repeat(160)}]}}`).value
   for (let i = 0; i < 400; i++) storage.append(['__name__', 'h', 'i', `${i}`], 0, 0, histogram)
   let chargedBytes = 0
   let peakBytes = 0

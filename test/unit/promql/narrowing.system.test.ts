@@ -29,7 +29,7 @@ function sourceOf(lines: readonly string[], headFromMs = 0) {
   const disk = new MemoryDisk()
   const head = new Head(new ChunkStore(disk, () => '/chunks', 1 << 20, () => {}), { samplesPerChunk: 4, chunkRangeMs: 1e7 }) // prettier-ignore
   const rows = []
-  for (const { labels, values } of lines.map(parseSeriesDescription)) {
+  for (const { labels, values } of lines.map((line) => parseSeriesDescription(line).value)) {
     const bytes = labelBytes(labels)
     const series = head.series(bytes, 0, bytes.length, 0)
     const old = new SampleColumns()

@@ -15,7 +15,7 @@ for (const line of [
   'h{job="a",i="1"} {{count:3 sum:4 buckets:[1 2]}}+{{count:2 sum:3 buckets:[1 1]}}x16',
   'h{job="b",i="2"} 1 2 3 4 {{schema:1 count:5 sum:-2 buckets:[4 1]}}+{{schema:1 count:1 sum:1 buckets:[1]}}x6 8 9',
 ]) {
-  const { labels, values } = parseSeriesDescription(line)
+  const { labels, values } = parseSeriesDescription(line).value
   for (const [i, { omitted, value, histogram }] of values.entries())
     if (!omitted) storage.append(labels, i * 60_000, value, histogram)
 }

@@ -20,7 +20,7 @@ function shardsOf(lines: readonly string[], count: number, shardOf = (i: number)
   const storages = Array.from({ length: count }, () => new MemoryStorage())
   const ages = new Map()
   for (const [age, line] of lines.entries()) {
-    const { labels, values } = parseSeriesDescription(line)
+    const { labels, values } = parseSeriesDescription(line).value
     const storage = storages[shardOf(age)]
     ages.set(labels.join(), age)
     for (const [i, { omitted, value, histogram }] of values.entries())

@@ -9,7 +9,7 @@ import { parseSeriesDescription } from '../../../src/promql/promqltest/series-de
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 
 const range = { startMs: 0, endMs: 900_000, stepMs: 30_000, lookbackMs: 100_000, defaultSubqueryStepMs: 60_000 }
-const [{ histogram }] = parseSeriesDescription('h {{count:3 sum:4 buckets:[1 2]}}').values
+const [{ histogram }] = parseSeriesDescription('h {{count:3 sum:4 buckets:[1 2]}}').value.values
 
 // Runs of series have the same times, which are regular or not. Counters are young or old, and some are reset
 const rng = seededRng(1)

@@ -1,6 +1,7 @@
 // Alertmanager's first syntax of matchers: `{foo = "bar", dings != "bums", }`.
 // Names are of the legacy alphabet; values may stand without quotes.
 // Source: alertmanager pkg/labels/parse.go.
+import { failure, success, type Result } from '../../../core/base/result.ts'
 import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
 
 /** The matchers of a text, or why it cannot be parsed. */
@@ -11,9 +12,9 @@ export type ParsedMatchers =
 export function parseClassicMatchers(text: string): ParsedMatchers {
   const matchers: Matcher[] = []
   for (const part of splitAtCommas(text.replace(/^\{/, '').replace(/\}$/, ''))) {
-    const parsed = parseClassicMatcher(part)
-    if (typeof parsed === 'string') return { matchers: null, problem: parsed }
-    matchers.push(parsed)
+    const { value: matcher, problem } = parseClassicMatcher(part)
+    if (problem !== null) return { matchers: null, problem }
+    matchers.push(matcher)
   }
   return { matchers, problem: null }
 }
@@ -48,11 +49,11 @@ const shape =
  * One matcher, or a message that says what is wrong. Escapes are OpenMetrics': `\n`, `\"`, `\\`; any other backslash
  * stands for itself.
  */
-export function parseClassicMatcher(text: string): Matcher | string {
+export function parseClassicMatcher(text: string): Result<Matcher> {
   const found = shape.exec(text)
-  if (found === null) return `bad matcher format: ${text}`
+  if (found === null) return failure(`bad matcher format: ${text}`)
   const [, name, kind, written] = found as unknown as [string, string, MatchKind, string]
-  if (!written.isWellFormed()) return `matcher value not valid UTF-8: ${written}`
+  if (!written.isWellFormed()) return failure(`matcher value not valid UTF-8: ${written}`)
   const isQuoted = written.startsWith('"')
   const raw = isQuoted ? written.slice(1) : written
   const unescaped = `matcher value contains unescaped double quote: ${written}`
@@ -64,9 +65,9 @@ export function parseClassicMatcher(text: string): Matcher | string {
       const next = raw[++i]!
       value += next === 'n' ? '\n' : next === '"' || next === '\\' ? next : `\\${next}`
     } else if (char === '"') {
-      if (isClosed || i < raw.length - 1) return unescaped
+      if (isClosed || i < raw.length - 1) return failure(unescaped)
       isClosed = true
     } else value += char
   }
-  return isClosed ? { name, kind, value } : unescaped
+  return isClosed ? success({ name, kind, value }) : failure(unescaped)
 }

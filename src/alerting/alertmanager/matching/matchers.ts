@@ -40,8 +40,8 @@ export function readMatcher(text: string, mode: MatcherMode): ReadMatchers {
     return { matchers: null, problem: `unexpected open or close brace: ${text}`, warning: null }
   }
   const classic = (): ParsedMatchers => {
-    const parsed = parseClassicMatcher(text)
-    return typeof parsed === 'string' ? { matchers: null, problem: parsed } : { matchers: [parsed], problem: null }
+    const { value: matcher, problem } = parseClassicMatcher(text)
+    return problem === null ? { matchers: [matcher], problem } : { matchers: null, problem }
   }
   const modern = (): ParsedMatchers => {
     const parsed = parseUtf8Matchers(text)

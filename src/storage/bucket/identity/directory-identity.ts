@@ -26,10 +26,10 @@ export class DirectoryIdentity {
   constructor(origin: Origin | null, deps: DirectoryIdentityDependencies) {
     const { disk, directory, logger } = deps
     this.#deps = deps
-    const found = readIdentityFile(disk, directory)
-    if (typeof found === 'string')
-      logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
-    this.#stored = (typeof found === 'string' ? null : found) ?? identityOfOrigin(origin) ?? noIdentity
+    const { value: found, problem } = readIdentityFile(disk, directory)
+    if (problem !== null)
+      logger.warn({ path: `${directory}/labels.json`, err: problem }, 'the file is damaged: it is made again')
+    this.#stored = found ?? identityOfOrigin(origin) ?? noIdentity
   }
 
   get stored(): StoredIdentity {

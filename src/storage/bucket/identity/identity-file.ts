@@ -1,5 +1,6 @@
 // ‹data›/promhive/history/labels.json: the external labels and id that a data directory has in its bucket, and the
 // tokens of its claims on these labels, which prove that it wrote them (claimant.ts).
+import { success, type Result } from '../../../core/base/result.ts'
 import { count, integer, list, object, text, withDefault } from '../../../core/base/shape.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -56,12 +57,12 @@ const format: StateFormat<StoredIdentity> = {
   }),
 }
 
-/** Null if the directory has never had a bucket, and a string with the problem if the file is damaged. */
-export function readIdentityFile(disk: Disk, directory: string): StoredIdentity | string | null {
+/** The value is null if the directory has never had a bucket. A damaged file gives a problem. */
+export function readIdentityFile(disk: Disk, directory: string): Result<StoredIdentity | null> {
   const found = readState(disk, `${directory}/labels.json`, format)
-  if (found !== null) return found
+  if (found.value !== null || found.problem !== null) return found
   const labels = olderLabels(disk, directory)
-  return labels === undefined ? null : { ...noIdentity, labels }
+  return success(labels === undefined ? null : { ...noIdentity, labels })
 }
 
 export function writeIdentityFile(disk: Disk, directory: string, identity: StoredIdentity): void {

@@ -117,9 +117,9 @@ export class HistoryState {
   read<T>(name: string): T | null {
     const { disk, directory, logger } = this.#deps
     const path = `${directory}/${name}`
-    const file = readState(disk, path, format)
-    if (typeof file !== 'string') return file?.version === 1 && file.hive === this.#deps.hive ? (file.value as T) : null
-    logger.warn({ path, err: file }, 'the file is damaged: it is made again from the bucket')
+    const { value: file, problem } = readState(disk, path, format)
+    if (problem === null) return file?.version === 1 && file.hive === this.#deps.hive ? (file.value as T) : null
+    logger.warn({ path, err: problem }, 'the file is damaged: it is made again from the bucket')
     return null
   }
 }

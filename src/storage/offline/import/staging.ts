@@ -56,9 +56,8 @@ export function readImportState(
   { disk, directory }: Pick<StagingDependencies, 'disk' | 'directory'>,
   nowMs: number,
 ): ImportState {
-  const state = readState(disk, `${directory}/${stateFile}`, format)
-  if (typeof state === 'string')
-    throw new PromhiveError('STORAGE_CORRUPT', `cannot read ${directory}/${stateFile}: ${state}`)
+  const { value: state, problem } = readState(disk, `${directory}/${stateFile}`, format)
+  if (problem !== null) throw new PromhiveError('STORAGE_CORRUPT', `cannot read ${directory}/${stateFile}: ${problem}`)
   return state ?? { startedMs: nowMs, imported: [], staged: [], runs: [], stagedSamples: 0, blocks: [] }
 }
 

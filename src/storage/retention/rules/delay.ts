@@ -8,6 +8,7 @@
 // record, as after a restore, the earlier rules are taken to have kept everything.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
+import { failure, type Result } from '../../../core/base/result.ts'
 import { count, list, object, text, textOf, type Shape } from '../../../core/base/shape.ts'
 import type { MatchKind } from '../../../core/model/matcher.ts'
 import { rulesKey, type RetentionRule } from '../../../core/model/retention-rules.ts'
@@ -132,15 +133,19 @@ export class RuleDelay {
 
   #read(): DelayRecord | null {
     const { disk, logger, hive } = this.#deps
-    let found: DelayRecord | string | null
+    let found: Result<DelayRecord | null>
     try {
       found = readState(disk, this.#path, format)
     } catch (thrown) {
-      found = messageOf(thrown)
+      found = failure(messageOf(thrown))
     }
-    if (typeof found !== 'string') return found?.hive === hive ? found : null
+    const { value: record, problem } = found
+    if (problem === null) return record?.hive === hive ? record : null
 
-    logger.warn({ path: this.#path, err: found }, 'cannot read the record of retention rules: their delay begins again')
+    logger.warn(
+      { path: this.#path, err: problem },
+      'cannot read the record of retention rules: their delay begins again',
+    )
     return null
   }
 }

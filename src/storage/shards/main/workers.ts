@@ -9,6 +9,7 @@ import type { Cancellation } from '../../../core/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { noteWork } from '../../../core/base/thread/work.ts'
 import { backOffMs, restartDefault } from '../../../core/base/back-off.ts'
+import { failure, success, type Result } from '../../../core/base/result.ts'
 import { close, newShard, noteApplied, unfollow } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
 import {
@@ -199,7 +200,8 @@ export class StorageWorkers {
   /** Why the workers cannot be replaced now; null if they can. */
   async obstacle(): Promise<string | null> {
     if (!this.#isSteady()) return unsteadyReason
-    return (await this.requestAll(handOver, { isTrial: true })).find((response) => typeof response === 'string') ?? null
+    const responses = await this.requestAll(handOver, { isTrial: true })
+    return responses.find(({ problem }) => problem !== null)?.problem ?? null
   }
 
   #isSteady(): boolean {
@@ -223,8 +225,8 @@ export class StorageWorkers {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#replacing = promise
     try {
-      const handed = await this.#handOver()
-      if (typeof handed === 'string') return handed
+      const { value: handed, problem } = await this.#handOver()
+      if (problem !== null) return problem
       await this.losses.replacing(() => this.#takeOver(handed, count))
       return null
     } finally {
@@ -237,18 +239,20 @@ export class StorageWorkers {
    * Stops sending records, and makes the workers save all shards. If that fails, the workers continue, and the reason
    * is returned.
    */
-  async #handOver(): Promise<HandedOver[] | string> {
+  async #handOver(): Promise<Result<HandedOver[]>> {
     // Kept to detect a worker that crashes during the handover
     const threads = this.#running.map(({ worker }) => worker)
     this.#stopFollowing()
     const responses = await Promise.all(
-      this.#running.map(({ index }) => this.#request(index, handOver, { isTrial: false }).catch(messageOf)),
+      this.#running.map(({ index }) =>
+        this.#request(index, handOver, { isTrial: false }).catch((thrown: unknown) => failure(messageOf(thrown))),
+      ),
     )
 
     const intact = this.#running.filter(({ worker, index }) => worker === threads[index])
     const refusal =
-      intact.length < threads.length ? unsteadyReason : responses.find((response) => typeof response === 'string')
-    if (refusal === undefined) return responses as HandedOver[]
+      intact.length < threads.length ? failure(unsteadyReason) : responses.find((response) => response.problem !== null)
+    if (refusal === undefined) return success(responses.map(({ value }) => value!))
     for (const running of intact) for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
     return refusal
   }

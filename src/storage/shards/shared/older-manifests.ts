@@ -36,9 +36,9 @@ export function olderProgress(
   directory: string,
   onDamaged: (path: string, problem: string) => void,
 ): number | null {
-  const progress = readState(disk, `${directory}/deletions`, progressFormat)
-  if (typeof progress !== 'string') return progress?.offset ?? null
-  onDamaged(`${directory}/deletions`, progress)
+  const { value: progress, problem } = readState(disk, `${directory}/deletions`, progressFormat)
+  if (problem === null) return progress?.offset ?? null
+  onDamaged(`${directory}/deletions`, problem)
   return null
 }
 

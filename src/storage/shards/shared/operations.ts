@@ -1,6 +1,7 @@
 // The operations that storage workers serve, with their request and response types. These are plain data, because they
 // cross threads and nodes. The handlers are in actors/storage-shard/requests.ts and src/storage/query/worker-query.ts.
 import type { Cancellation } from '../../../core/base/cancel.ts'
+import type { Result } from '../../../core/base/result.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { ChunkData } from '../../tsdb/chunks/encode.ts'
@@ -335,7 +336,7 @@ export type HandedOver = InheritedState & Readonly<{ status: WorkerStatus }>
 /**
  * Saves all shards for other workers, or returns why that cannot be done now. `isTrial` only checks for such a reason.
  */
-export const handOver = operation<Readonly<{ isTrial: boolean }>, HandedOver | string>('handOver')
+export const handOver = operation<Readonly<{ isTrial: boolean }>, Result<HandedOver>>('handOver')
 
 export type Operations = typeof operations
 export type RequestOf<O> = O extends Operation<infer Q, unknown> ? Q : never

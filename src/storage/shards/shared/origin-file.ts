@@ -46,10 +46,10 @@ export function readOrigin(disk: Disk, dataDirectory: string, logger: Logger): S
  */
 export function readOriginIn(disk: Disk, directory: string, logger: Logger): StorageOrigin | null {
   const path = `${directory}/${originFile}`
-  const found = readState(disk, path, format)
-  if (typeof found !== 'string') return found
+  const { value: found, problem } = readState(disk, path, format)
+  if (problem === null) return found
   logger.error(
-    { path, err: found },
+    { path, err: problem },
     'the file is damaged: repeat the deletions that were made without the bucket before the backup',
   )
   return null

@@ -145,9 +145,9 @@ it('.Local is the time zone of the machine', async () => {
 })
 
 it('a native histogram has a count and a sum', () => {
-  const sample = parseTestHistogram('{{count:3 sum:1500 buckets:[3]}}')
+  const sample = parseTestHistogram('{{count:3 sum:1500 buckets:[3]}}').value
   const parsed = parseAlertTemplate('X', '{{ $value.Count }} {{ $value.Sum | humanize }} {{ $value }}')
-  if (typeof sample === 'string' || parsed.kind === 'failed') throw new Error('invalid test input')
+  if (sample === null || parsed.kind === 'failed') throw new Error('invalid test input')
   const alert = alertTemplateData([], labelsMap([]), '', templateValue(0, sample.histogram))
   expect(expandNow(parsed.template, { env, data: alert, monotonicMs: () => 0 })).toEqual({
     kind: 'ok',

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { Cancel } from '../../../../src/core/base/cancel.ts'
 import { backtestLimits } from '../../../../src/core/base/limits.ts'
+import { failure, success } from '../../../../src/core/base/result.ts'
 import { testRules } from '../../../../src/cli/tool/test-rules.ts'
 import { toolIo } from '../../../../src/cli/tool/tool-io.ts'
 import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
@@ -41,7 +42,14 @@ function hosts() {
 
 const run = (server, text, options = {}, limits = allowance()) =>
   backtest(
-    { groups: groupsOf(text), startMs, endMs: startMs + 3_600_000, routing: 'none', evaluationsMax: 1e6, ...options },
+    {
+      groups: groupsOf(text),
+      startMs,
+      endMs: startMs + 3_600_000,
+      routing: failure('none'),
+      evaluationsMax: 1e6,
+      ...options,
+    },
     server,
     limits,
   )
@@ -158,7 +166,7 @@ describe('a backtest', () => {
     const counted = [{ labels: ['alertname', 'Other', 'alertstate', 'firing'], timesMs: [0], values: [count] }]
     const source = async (expr, ...rest) =>
       expr.startsWith('count_over_time(ALERTS') ? counted : server.source(expr, ...rest)
-    const routing = { config: routesOf('{route: {receiver: a}, receivers: [{name: a}]}'), origin: '' }
+    const routing = success({ config: routesOf('{route: {receiver: a}, receivers: [{name: a}]}'), origin: '' })
     expect(
       (await run({ ...server, source }, fileOf({ alert: 'A', expr: 'temperature > 0' }), { routing })).warnings,
     ).toEqual(warnings)

@@ -12,8 +12,8 @@ import { parseTestHistogram } from '../../../../src/promql/promqltest/series-des
 import { seededRng } from '../../../../src/core/base/rng.ts'
 
 function h(fields: string): Histogram {
-  const parsed = parseTestHistogram(`{{${fields}}}`)
-  if (typeof parsed === 'string') throw new Error(parsed)
+  const { value: parsed, problem } = parseTestHistogram(`{{${fields}}}`)
+  if (problem !== null) throw new Error(problem)
   return parsed.histogram
 }
 
@@ -136,11 +136,11 @@ it('classic histograms become native ones', () => {
   ] as const)
     classic.addBucket(le, count)
   classic.setSum(7)
-  expect(printTestHistogram(classic.convert() as Histogram)).toBe(
+  expect(printTestHistogram(classic.convert().value)).toBe(
     '{{schema:-53 count:5 sum:7 custom_values:[1 2] buckets:[1 2 2]}}',
   )
   classic.addBucket(3, 9)
-  expect(classic.convert()).toBe('count is not cumulative: 9 > 5')
+  expect(classic.convert().problem).toBe('count is not cumulative: 9 > 5')
 })
 
 it('finds what is wrong with a histogram', () => {

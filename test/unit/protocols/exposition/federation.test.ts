@@ -5,7 +5,8 @@ import { seriesText } from '../../../../protocols/exposition/metric-format.ts'
 import { finishSteps } from '../../../../src/core/base/steps.ts'
 import { parseSeriesDescription } from '../../../../src/promql/promqltest/series-description.ts'
 
-const [{ histogram }] = parseSeriesDescription('h {{schema:-53 count:3 sum:4 custom_values:[1] buckets:[1 2]}}').values
+const [{ histogram }] = parseSeriesDescription('h {{schema:-53 count:3 sum:4 custom_values:[1] buckets:[1 2]}}').value
+  .values
 
 function partOf(series, format, reserve = () => {}) {
   const samples = {

@@ -7,7 +7,7 @@ const histogramOf = (buckets) => {
   const classic = new ClassicHistogram()
   for (const [bound, count] of buckets) classic.addBucket(bound, count)
   classic.setSum(7.5)
-  return classic.convert()
+  return classic.convert().value
 }
 
 it('a native histogram with custom buckets leaves as classic series, whose ends are told', () => {

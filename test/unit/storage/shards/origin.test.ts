@@ -61,7 +61,7 @@ it.each([
 ])('the first start since a claim is $name', ({ given, startedMs }) => {
   const files = start(given)
   noteStart(files, 900, files.logger)
-  expect(readIdentityFile(afterPowerCut(files.disk), history)).toMatchObject({ startedMs })
+  expect(readIdentityFile(afterPowerCut(files.disk), history).value).toMatchObject({ startedMs })
 })
 
 it.each([

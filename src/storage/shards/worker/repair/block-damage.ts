@@ -206,9 +206,9 @@ export class BlockDamage {
 
     const path = `${setup.dataDirectory}/${meta.ulid}/arrival.json`
     const hive = setup.hive ?? ''
-    const stored = readState(disk, path, arrivalFormat)
-    // A string describes damage to the file. A time from another hive does not count either
-    const isStored = typeof stored !== 'string' && stored?.hive === hive
+    const stored = readState(disk, path, arrivalFormat).value
+    // A damaged file does not count, nor does a time from another hive
+    const isStored = stored?.hive === hive
     // A new arrival is dated after all known deletions, even if the clock has been set back
     const arrivedMs = isStored
       ? stored.arrivedMs
