@@ -16,7 +16,7 @@ import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
-import { AlertStore } from '../../src/alerting/alertmanager/alerts/alert-store.ts'
+import { AlertStore, isRefusal } from '../../src/alerting/alertmanager/alerts/alert-store.ts'
 import {
   compareAlerts,
   isResolved,
@@ -411,7 +411,7 @@ export class Alertmanager {
     for (const alert of alerts) {
       const before = this.store.get(alert.identity)
       const stored = this.store.put(alert, nowMs, (_, next) => next)
-      if (typeof stored === 'string') {
+      if (isRefusal(stored)) {
         this.#metrics.limited(alert.identity.name)
         continue
       }
@@ -457,7 +457,7 @@ export class Alertmanager {
     const update = durability === undefined ? alert : nextVersion(before, alert)
     if (update === null) return
     const stored = this.store.put(update, nowMs)
-    if (typeof stored === 'string') {
+    if (isRefusal(stored)) {
       this.#metrics.limited(alert.identity.name)
       if (stored === 'memory') overflow.push(alert.identity.name)
       else logger.warn({ alertname: alert.identity.name }, 'An alert is rejected: there are too many with its name')

@@ -9,14 +9,21 @@ import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
  * Alertmanager uses.
  */
 export function outgoing(alert: SentAlert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
-  const { labels, activeAtMs, beganAtMs, firedAtMs, seenAtMs, hasExpired } = alert
+  const { labels, activeAtMs, beganAtMs, seenAtMs, hasExpired } = alert
   return {
     labels,
     annotations: alert.annotations,
-    startsAtMs: firedAtMs ?? activeAtMs,
-    endsAtMs: alert.resolvedAtMs ?? alert.validUntilMs ?? activeAtMs,
+    ...validityOf(alert),
     generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
     ...(hasExpired && { hasExpired }),
     ...(rule !== undefined && { origin: { rule, labels, activeAtMs, beganAtMs, seenAtMs } }),
+  }
+}
+
+/** The start and the end that Alertmanagers get for an alert. */
+export function validityOf(alert: SentAlert): Pick<OutgoingAlert, 'startsAtMs' | 'endsAtMs'> {
+  return {
+    startsAtMs: alert.firedAtMs ?? alert.activeAtMs,
+    endsAtMs: alert.resolvedAtMs ?? alert.validUntilMs ?? alert.activeAtMs,
   }
 }

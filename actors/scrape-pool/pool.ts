@@ -96,8 +96,8 @@ export class ScrapePool {
   #relabelCache = new WeakMap<TargetGroup, RelabelledGroup>()
   /** The groups of the last sync that has finished relabelling. */
   #relabelled: readonly RelabelledGroup[] = []
-  /** While the job exceeds `target_limit`, the error with which every scrape fails; otherwise ''. */
-  #limitError = ''
+  /** While the job exceeds `target_limit`, the error with which every scrape fails; otherwise null. */
+  #limitError: string | null = null
   /** Whether the job was removed from the configuration. */
   #dissolved = false
   #hasHadTargets = false
@@ -601,7 +601,7 @@ export class ScrapePool {
 
   #applyTargetLimit(count: number): void {
     const { targetLimit } = this.#job.options
-    let error = ''
+    let error: string | null = null
     if (targetLimit > 0 && count > targetLimit) {
       this.#deps.metrics.exceededTargetLimit.inc()
       error = `target_limit exceeded (number of targets: ${count}, limit: ${targetLimit})`

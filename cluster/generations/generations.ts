@@ -163,7 +163,7 @@ export class Generations {
     if (role === 'member') await Promise.race([serverStart, clock.sleep(serverWaitMs)])
     else await serverStart
 
-    if (role === 'founder' && server.problem !== '')
+    if (role === 'founder' && server.problem !== null)
       throw new PromhiveError('UNAVAILABLE', `cannot found a hive: ${server.problem}`)
 
     this.#stopPolling = every(clock, pollEveryMs, () => this.#poll())
@@ -249,7 +249,7 @@ export class Generations {
       generation,
       contacts: all,
       preparation: this.#joined?.changes.preparation ?? null,
-      problem: this.#deps.server.problem,
+      problem: this.#deps.server.problem ?? '',
       ...this.#deps.files.digests,
     }
   }

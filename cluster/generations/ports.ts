@@ -64,8 +64,8 @@ export type ServerPlan = Readonly<{
 
 /** This node's NATS server. */
 export interface LocalServer {
-  /** Why the server does not work, or why the node could not run one; '' if all is well. */
-  readonly problem: string
+  /** Why the server does not work, or why the node could not run one; null if all is well. */
+  readonly problem: string | null
   /** Throws unless a server is installed, and the node's ports are free. */
   checkRequirements(): Promise<void>
   /**

@@ -303,7 +303,7 @@ export class NatsLink {
   }
 
   async #connectInBackground(): Promise<void> {
-    let loggedWhy = ''
+    let loggedWhy: string | null = null
     while (!this.#closed && this.connection === null) {
       await this.options.clock.sleep(connectRetryMs)
       try {

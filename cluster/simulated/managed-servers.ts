@@ -62,7 +62,13 @@ export class SimulatedManagedServers {
       await machine.clock.sleep(startMs)
     }
 
-    return { problem: '', follow, checkRequirements: async () => {}, removeOthers: () => {}, close: () => follow(null) }
+    return {
+      problem: null,
+      follow,
+      checkRequirements: async () => {},
+      removeOthers: () => {},
+      close: () => follow(null),
+    }
   }
 
   /** From now on, the connection of this host goes where `client` wants it. */

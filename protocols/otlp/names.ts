@@ -5,6 +5,7 @@
 //   with unit and _total            UnderscoreEscapingWithSuffixes        NoUTF8EscapingWithSuffixes
 //   without                         UnderscoreEscapingWithoutSuffixes     NoTranslation
 import { appendAll } from '../../src/core/base/append-all.ts'
+import { failure, success, type Result } from '../../src/core/base/result.ts'
 import { quote } from '../../src/core/model/labels.ts'
 
 /** The options for names in the configuration's `otlp` section. */
@@ -20,12 +21,6 @@ export type NamingOptions = Readonly<{
 
 /** `counter`: a monotonic sum. */
 export type NamedKind = 'gauge' | 'counter' | 'other'
-
-/** A name, or the reason why there is none. */
-export type Name = Readonly<{ name: string; problem: '' }> | Readonly<{ name: ''; problem: string }>
-
-const good = (name: string): Name => ({ name, problem: '' })
-const bad = (problem: string): Name => ({ name: '', problem })
 
 const units = new Map([
   ['d', 'days'],
@@ -99,15 +94,15 @@ function addsSuffixes(strategy: NamingOptions['translationStrategy']): boolean {
   return strategy === 'UnderscoreEscapingWithSuffixes' || strategy === 'NoUTF8EscapingWithSuffixes'
 }
 
-export function metricNameOf(name: string, unit: string, kind: NamedKind, options: NamingOptions): Name {
+export function metricNameOf(name: string, unit: string, kind: NamedKind, options: NamingOptions): Result<string> {
   const { translationStrategy: strategy } = options
   let made: string
   if (escapes(options)) made = addsSuffixes(strategy) ? fromWords(name, unit, kind) : escapedName(name)
   else made = addsSuffixes(strategy) ? withSuffixes(name, unit, kind) : name
-  if (made === '') return bad(`normalization for metric ${quote(name)} resulted in empty name`)
+  if (made === '') return failure(`normalization for metric ${quote(name)} resulted in empty name`)
   if (made !== name && /^_+$/.test(made))
-    return bad(`normalization for metric ${quote(name)} resulted in invalid name ${quote(made)}`)
-  return good(made)
+    return failure(`normalization for metric ${quote(name)} resulted in invalid name ${quote(made)}`)
+  return success(made)
 }
 
 /**
@@ -151,16 +146,16 @@ function withSuffixes(name: string, unit: string, kind: NamedKind): string {
   return [made, ...last].join('_')
 }
 
-export function labelNameOf(label: string, options: NamingOptions): Name {
-  if (label === '') return bad('label name is empty')
+export function labelNameOf(label: string, options: NamingOptions): Result<string> {
+  if (label === '') return failure('label name is empty')
   if (!escapes(options))
-    return /^_+$/.test(label) ? bad(`label name ${quote(label)} contains only underscores`) : good(label)
+    return /^_+$/.test(label) ? failure(`label name ${quote(label)} contains only underscores`) : success(label)
   let made = escapedLabel(label, options.labelNamePreserveMultipleUnderscores)
   if (/^\d/.test(made)) made = `key_${made}`
   else if (options.labelNameUnderscoreSanitization && /^_(?!_)/.test(made)) made = `key${made}`
   return /^_*$/.test(made)
-    ? bad(`normalization for label name ${quote(label)} resulted in invalid name ${quote(made)}`)
-    : good(made)
+    ? failure(`normalization for label name ${quote(label)} resulted in invalid name ${quote(made)}`)
+    : success(made)
 }
 
 function escapedLabel(label: string, keepsUnderscores: boolean): string {

@@ -161,8 +161,8 @@ export class Naming {
   /** The name under which a metric is stored, without the suffixes of its parts. Throws NamingProblem. */
   familyOf(metric: MetricText): string {
     const kind = metric.field === 0x2a ? 'gauge' : metric.field === 0x3a && metric.isMonotonic ? 'counter' : 'other'
-    const { name, problem } = metricNameOf(this.nameOf(metric), this.#unitOf(metric), kind, this.#options)
-    if (problem !== '') throw new NamingProblem(problem)
+    const { value: name, problem } = metricNameOf(this.nameOf(metric), this.#unitOf(metric), kind, this.#options)
+    if (problem !== null) throw new NamingProblem(problem)
     return name
   }
 

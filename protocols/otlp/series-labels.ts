@@ -43,8 +43,8 @@ export class SeriesLabels {
   #name(attribute: string): string {
     const known = this.#names.get(attribute)
     if (known !== undefined) return known
-    const { name, problem } = labelNameOf(attribute, this.#options)
-    if (problem !== '') throw new NamingProblem(problem)
+    const { value: name, problem } = labelNameOf(attribute, this.#options)
+    if (problem !== null) throw new NamingProblem(problem)
     if (this.#names.size >= 10_000) this.#names.clear()
     this.#names.set(attribute, name)
     return name

@@ -358,14 +358,16 @@ async function startParts(
     directory: `${dataDirectory}/promhive/incoming/bucket`,
   })
 
-  // The loop that drives these parts. Its `troubles` have the current error of each task, or ''
+  // The loop that drives these parts. Its `troubles` have the current error of each task, or null
   const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
   const withTrouble = (problems: readonly string[]): string[] =>
-    [...new Set([...Object.values(uploads.troubles), ...problems])].filter((one) => one !== '')
+    [...new Set([...Object.values(uploads.troubles), ...problems])].filter(
+      (one): one is string => one !== null && one !== '',
+    )
   ports.metrics.collect(async () =>
     historyMetrics(await client.call('status', null).catch(status), shipping.waiting().length, storage.removals.local, {
-      upload: uploads.troubles.upload !== '',
-      deletion: uploads.troubles.deletion !== '',
+      upload: uploads.troubles.upload !== null,
+      deletion: uploads.troubles.deletion !== null,
       check: checks.isFailing,
     }),
   )

@@ -48,8 +48,8 @@ const startMsMax = 600_000
 const freeBytesMin = 32 << 20
 
 export class NatsSupervisor implements LocalServer {
-  /** Why this node's server does not work, or why the node could not run one; '' if all is well. */
-  problem = ''
+  /** Why this node's server does not work, or why the node could not run one; null if all is well. */
+  problem: string | null = null
   readonly #deps: SupervisorDependencies
   readonly #ports = new ReservedPorts()
   readonly #checks = new Serial()
@@ -143,7 +143,7 @@ export class NatsSupervisor implements LocalServer {
     if (plan !== null) return this.#start(plan, this.#program)
 
     await this.#ports.holdOnly([clientAddress(listen), routeAddress(listen)])
-    this.problem = ''
+    this.problem = null
   }
 
   async #start(plan: ServerPlan, program: string): Promise<void> {
@@ -188,7 +188,7 @@ export class NatsSupervisor implements LocalServer {
     // A single server does not listen for routes, so that port is reserved for a later generation
     if (plan.cluster === null) await this.#ports.holdOnly([routeAddress(listen)])
     if (clock.monotonicMs() - run.startMs > restarts.quietMs) this.#failures = 0
-    this.problem = ''
+    this.problem = null
   }
 
   /** Why the server has to be started again; null if it need not. */

@@ -33,8 +33,13 @@ const outdatedMsMin = 240_000
 const largeBytes = 256 << 10
 const bytesPerMsMax = 20
 
-/** What a rule has last loaded or written. `changes` is `changesOf` at that time; −1 marks the rule as changed. */
-type Saved = Readonly<{ entry: RecordEntry; changes: number; slotMs: number }>
+/** What a rule has last loaded or written. */
+type Saved = Readonly<{
+  entry: RecordEntry
+  /** `changesOf` the rule at that time; null if the rule already differed from the record that it loaded. */
+  changes: number | null
+  slotMs: number
+}>
 
 /** A number that changes with everything that must be recorded at once. */
 const changesOf = ({ alerting, written }: Rule): number => (alerting?.changes ?? 0) + written.changes
@@ -112,7 +117,7 @@ export class GroupRecords {
       saved === undefined &&
       entry.place === address.place &&
       entry.exprHash === address.exprHash
-    this.#saved.set(rule, { entry, changes: isSame ? changesOf(rule) : -1, slotMs: record.slotMs })
+    this.#saved.set(rule, { entry, changes: isSame ? changesOf(rule) : null, slotMs: record.slotMs })
   }
 
   /** Merges a record into the rule's state. */

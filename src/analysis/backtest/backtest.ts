@@ -90,7 +90,7 @@ export async function backtest(
     replays.push(replay)
     rules.push(result)
 
-    if (replay.templateProblem !== '') warnings.push(`${result.name}: ${replay.templateProblem}`)
+    if (replay.templateProblem !== null) warnings.push(`${result.name}: ${replay.templateProblem}`)
     // Selectors without samples cause no warning if the rule has alerts anyway, or is exempt from this check
     const mayBeEmpty = result.alerts.length > 0 || !areSelectorsChecked(rule.options)
     for (const text of await coverage.check(result.name, rule.expression.expr, mayBeEmpty)) warnings.push(text)

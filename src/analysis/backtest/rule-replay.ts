@@ -1,6 +1,6 @@
 // Runs one alerting rule over past evaluation times ("slots"), with the class that a server uses. Records the periods
 // in which its alerts were active, and what it would have sent to the Alertmanager.
-import { outgoing } from '../../../actors/rule-group/outgoing-alert.ts'
+import { validityOf } from '../../../actors/rule-group/outgoing-alert.ts'
 import type { AlertPeriod, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { pathOf } from '../../core/base/url-path.ts'
@@ -60,8 +60,8 @@ export class RuleReplay {
    * would take most of the time.
    */
   readonly alerting: AlertingRule
-  /** The first error of a template; '' if there was none. */
-  templateProblem = ''
+  /** The first error of a template; null if there was none. */
+  templateProblem: string | null = null
   readonly #rule: ScheduledRule
   readonly #settings: ReplaySettings
   readonly #source: Source
@@ -84,6 +84,7 @@ export class RuleReplay {
     this.alerting = new AlertingRule({ ...rule.options, annotations: [] }, rule.group.labels)
     this.#evaluation = {
       queryOffsetMs: rule.queryOffsetMs,
+      // Matters only for results that lack samples, and those of a backtest never do
       isSureWhereSeen: false,
       limit: rule.group.limit,
       externalLabels: labelsMap(settings.externalLabels),
@@ -94,7 +95,7 @@ export class RuleReplay {
       monotonicMs: allowance.monotonicMs,
       templateLimits,
       expanded: (failure) => {
-        this.templateProblem ||= failure ?? ''
+        this.templateProblem ??= failure
         allowance.checkBlocking()
       },
     }
@@ -209,7 +210,7 @@ export class RuleReplay {
    * extended instead.
    */
   #post(alert: Alert, atMs: number): void {
-    const { startsAtMs, endsAtMs } = outgoing(alert, '', '')
+    const { startsAtMs, endsAtMs } = validityOf(alert)
     const last = alert.state === 'firing' ? this.#lastPosting.get(alert.labels) : undefined
     if (last !== undefined && last.endsAtMs > atMs) {
       last.endsAtMs = endsAtMs

@@ -70,7 +70,8 @@ export async function unitTest(
     ([name]) => name !== 'alertname' && labelValue(rule.options.labels, name) === '',
   )
   const narrowing = ofAlert.map(([name, value]): Matcher => ({ name, kind: '=~', value: `${escapeRegex(value)}|` }))
-  for (const more of narrowing.length === 0 ? [[]] : [narrowing, []]) {
+  const notNarrowed: Matcher[] = []
+  for (const more of narrowing.length === 0 ? [notNarrowed] : [narrowing, notNarrowed]) {
     const selectors = new Set(
       leaves.map(({ matchers }) => `{${[...matchers, ...more].map((one) => printMatcher(one)).join(', ')}}`),
     )
@@ -137,7 +138,7 @@ async function testOver(
   )
   const firedAtMs = periods.reduce((first, period) => Math.min(first, period.firedAtMs ?? Infinity), Infinity)
   if (firedAtMs === Infinity) return null
-  if (replay.templateProblem !== '') throw refusal(replay.templateProblem)
+  if (replay.templateProblem !== null) throw refusal(replay.templateProblem)
   const expected = periods
     .filter((period) => period.firedAtMs === firedAtMs)
     .map(({ labels: { alertname: _, ...others }, annotations: texts }) => ({

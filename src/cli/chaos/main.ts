@@ -78,7 +78,7 @@ function parse(argv: readonly string[]): { names: readonly string[]; options: Op
     program.error('error: testing your own installation requires both --node and --pid')
   if (options.kill === true && pid.length === 0) program.error('error: --kill requires --pid')
   if (node.length > 0 && program.args.length > 0) program.error('error: scenarios cannot be combined with --node')
-  for (const why of pid.map(refusal)) if (why !== '') program.error(`error: ${why}`)
+  for (const why of pid.map(refusal)) if (why !== null) program.error(`error: ${why}`)
   try {
     // Finds out now whether the report can be written, and not after an hour of scenarios
     if (options.html !== undefined && options.list !== true) writeFileSync(options.html, '')

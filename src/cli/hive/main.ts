@@ -26,13 +26,13 @@ process.on('exit', () => {
  */
 const duplicateSignalMs = 1_000
 
-/** Resolves at the first signal with '', which `main` takes as an end without a failure. */
-const stopRequested = new Promise<string>((resolve) => {
+/** Resolves at the first signal. */
+const stopRequested = new Promise<void>((resolve) => {
   let firstSignalMs = Infinity
   const end = (): void => {
     if (performance.now() - firstSignalMs > duplicateSignalMs) process.exit(1)
     firstSignalMs = Math.min(firstSignalMs, performance.now())
-    resolve('')
+    resolve()
   }
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, end)
 })
@@ -80,17 +80,17 @@ async function main(flags: readonly string[]): Promise<number> {
 
   console.log('Ctrl-C ends all of them.')
   const failure = await Promise.race([
-    stopRequested,
+    stopRequested.then(() => null),
     ...children.map(
       async (child) => `${child.name} ${await child.ended}; it said in ${child.log}:\n${child.lastLines()}`,
     ),
   ])
-  if (failure !== '') console.error(failure)
+  if (failure !== null) console.error(failure)
 
   // Nodes still write to NATS while they end
   await Promise.all(children.filter((child) => child !== nats).map((node) => node.end()))
   await nats?.end()
-  return failure === '' ? 0 : 1
+  return failure === null ? 0 : 1
 }
 
 async function separateNatsFlags(nats: Child): Promise<string[][]> {

@@ -24,7 +24,7 @@ export function storageOptionsOf(flags: ServeFlags, readFile: ReadFile): Storage
 export function serviceRetention(flags: ServeFlags, readFile: ReadFile): StatedRetention {
   if (flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '') return unlimitedRetention
   const path = flags['storage.retention.file']
-  const rules = path === '' ? null : parseRetentionRules(textOf(path, readFile), { path, generalMs: 0 }).rules
+  const rules = path === '' ? null : parseRetentionRules(textOf(path, readFile), { path }).rules
   return retentionOf(storageOptionsOf(flags, readFile), rules ?? noRetentionRules)
 }
 

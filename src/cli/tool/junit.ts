@@ -1,6 +1,6 @@
 // Writes test results as JUnit XML, for `promhive tool test --junit`. Source: prometheus util/junitxml.
 
-export type JunitCase = { readonly name: string; readonly failures: string[]; error: string }
+export type JunitCase = { readonly name: string; readonly failures: string[]; error: string | null }
 export type JunitSuite = {
   readonly name: string
   tests: number
@@ -17,7 +17,7 @@ export function junitSuite(name: string): JunitSuite {
 
 /** Adds a case, without counting it as a test. */
 export function junitCase(suite: JunitSuite, name: string): JunitCase {
-  const made: JunitCase = { name, failures: [], error: '' }
+  const made: JunitCase = { name, failures: [], error: null }
   suite.cases.push(made)
   return made
 }
@@ -34,7 +34,7 @@ function printSuite(suite: JunitSuite): string {
 function printCase({ name, failures, error }: JunitCase): string {
   const inside =
     failures.map((failure) => `<failure>${escape(failure)}</failure>`).join('') +
-    (error === '' ? '' : `<error>${escape(error)}</error>`)
+    (error === null ? '' : `<error>${escape(error)}</error>`)
   return `<testcase name="${escape(name)}">${inside}</testcase>`
 }
 

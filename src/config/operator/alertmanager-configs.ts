@@ -41,7 +41,7 @@ type Entry = {
   sections: AlertmanagerSections | null
   state: State
   /** The last reported problem, with the generation of the resource. */
-  reported: string
+  reported: string | null
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string
   /** Secrets and ConfigMaps that the resource names. */
@@ -69,8 +69,8 @@ export class AlertmanagerConfigs {
   /** Namespaces whose list has not been read yet, and whether a request for it has failed. */
   readonly #unread = new Map<string, 'pending' | 'failed'>()
   #timer: Timer | null = null
-  /** The sections at the last call of `#changed`, as JSON; '' if they have changed since. */
-  #reported = ''
+  /** The sections at the last call of `#changed`, as JSON; null if they have changed since. */
+  #reported: string | null = null
 
   constructor(
     options: AlertmanagerConfigOptions,
@@ -124,7 +124,7 @@ export class AlertmanagerConfigs {
               resource: now,
               sections: null,
               state: 'waiting',
-              reported: '',
+              reported: null,
               fileWarning: '',
               assets: new Set(),
             })
@@ -159,7 +159,7 @@ export class AlertmanagerConfigs {
   /** Checks all resources again, because the configuration file has changed. */
   refresh(): void {
     for (const [, entry] of [...this.#entries].sort(([a], [b]) => compareText(a, b))) this.#derive(entry)
-    if (JSON.stringify(this.sections()) !== this.#reported) this.#reported = ''
+    if (JSON.stringify(this.sections()) !== this.#reported) this.#reported = null
     this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
     for (const state of ['used', 'rejected', 'waiting'] as const)
       this.#gauge.labels(kind, state).set([...this.#entries.values()].filter((entry) => entry.state === state).length)
@@ -177,7 +177,7 @@ export class AlertmanagerConfigs {
     this.#timer ??= this.#ports.clock.after(settleMs, () => {
       this.#timer = null
       this.refresh()
-      if (this.#reported === '') {
+      if (this.#reported === null) {
         this.#reported = JSON.stringify(this.sections())
         this.#changed()
       }
@@ -191,15 +191,15 @@ export class AlertmanagerConfigs {
     const { namespace, name } = resource
     const assets = new Set<string>()
     entry.state = 'used'
-    let why = ''
+    let why: string | null = null
     try {
       const warning = checkFileAccess(resource, this.#options.fileAccess)
       if (warning !== '' && warning !== entry.fileWarning)
         this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
       entry.fileWarning = warning
       const sections = alertmanagerSections(resource, this.#options.isEnforced, this.#assets.of(namespace, assets))
-      why = this.#check([sections]) ?? ''
-      entry.sections = why === '' ? sections : null
+      why = this.#check([sections])
+      entry.sections = why === null ? sections : null
     } catch (thrown) {
       const isWaiting = thrown instanceof NotReadYet
       entry.sections = isWaiting ? before : null
@@ -207,9 +207,9 @@ export class AlertmanagerConfigs {
       else why = messageOf(thrown)
     }
     entry.assets = assets
-    if (why !== '') entry.state = 'rejected'
-    const rejection = why === '' ? '' : `${resource.generation} ${why}`
-    if (rejection !== '' && rejection !== entry.reported) {
+    if (why !== null) entry.state = 'rejected'
+    const rejection = why === null ? null : `${resource.generation} ${why}`
+    if (why !== null && rejection !== entry.reported) {
       this.#ports.log.warn({ kind, namespace, name, err: why }, 'Cannot use a resource of prometheus-operator')
       void reportRejected({ kind, ...resource }, why, this.#eventPorts)
     }

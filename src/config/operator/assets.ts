@@ -5,7 +5,7 @@ import type { Collection, RawObject } from '../../ingest/discovery/kubernetes/co
 import type { Assets, KeyOf } from './resource.ts'
 
 type Values = Readonly<Record<string, string>>
-type Watched = { readonly collection: Collection<Values>; synced: boolean; problem: string }
+type Watched = { readonly collection: Collection<Values>; synced: boolean; problem: string | null }
 type RawAsset = RawObject & Readonly<{ data?: Values }>
 
 /** Thrown while a Secret or ConfigMap is still being read, which is no mistake in the resource. */
@@ -65,7 +65,7 @@ export class AssetWatches {
     const values = watched.collection.get(`${namespace}/${name}`)
     if (values !== undefined && Object.hasOwn(values, key)) return values[key]!
     if (values !== undefined) throw new PromhiveError('CONFIG_INVALID', `${what} has no key "${key}"`)
-    if (watched.problem !== '') throw new PromhiveError('CONFIG_INVALID', `cannot read ${what}: ${watched.problem}`)
+    if (watched.problem !== null) throw new PromhiveError('CONFIG_INVALID', `cannot read ${what}: ${watched.problem}`)
     if (watched.synced) throw new PromhiveError('CONFIG_INVALID', `${what} does not exist`)
     throw new NotReadYet(`${what} is being read`)
   }
@@ -74,7 +74,7 @@ export class AssetWatches {
     const notify = (): void => this.#changed(id)
     const watched: Watched = {
       synced: false,
-      problem: '',
+      problem: null,
       collection: this.#open({
         path: `api/v1/namespaces/${encodeURIComponent(namespace)}/${kind}`,
         field: `metadata.name=${name}`,
@@ -82,7 +82,7 @@ export class AssetWatches {
         changed: notify,
         synced() {
           watched.synced = true
-          watched.problem = ''
+          watched.problem = null
           notify()
         },
         failed(why) {

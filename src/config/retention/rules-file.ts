@@ -24,8 +24,8 @@ export type ParsedRetentionRules = Readonly<{
 
 export type RetentionFileContext = Readonly<{
   path: string
-  /** The general retention time; 0 if there is none, or if it is unknown. */
-  generalMs: number
+  /** The general retention time, which no rule may exceed; 0 if it is unlimited. If omitted, this is not checked. */
+  generalMs?: number
 }>
 
 const forAllSeries = 'for all series, leave out "match"'
@@ -69,7 +69,10 @@ const rulesFile = struct('RetentionRules', {
   delay: field(optional(duration())),
 })
 
-export function parseRetentionRules(source: string, { path, generalMs }: RetentionFileContext): ParsedRetentionRules {
+export function parseRetentionRules(
+  source: string,
+  { path, generalMs = 0 }: RetentionFileContext,
+): ParsedRetentionRules {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { rules: null, problems: tree.problems, warnings: [] }
   const reader = new Reader(tree, { file: path })

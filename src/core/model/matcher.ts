@@ -6,6 +6,11 @@ export function equals(name: string, value: string): Matcher {
   return { name, kind: '=', value }
 }
 
+/** The selectors of a request in which none means all series. A selector without matchers selects every series. */
+export function selectorsOrAll<M>(selectors: readonly (readonly M[])[]): readonly (readonly M[])[] {
+  return selectors.length === 0 ? [[]] : selectors
+}
+
 /** Caches the last key, because a query needs it for each block. Reusing the string also saves hashing it again. */
 let last: Readonly<{ matchers: readonly Matcher[]; key: string }> | null = null
 

@@ -58,3 +58,9 @@ export function selectsAllOf(outer: readonly Matcher[], inner: readonly Matcher[
     })
   })
 }
+
+/**
+ * Earlier sets of rules that keep every sample. During a delay, a sample is removed only if all earlier sets remove it
+ * too, and a set without rules removes nothing.
+ */
+export const keepEverything: readonly (readonly RetentionRule[])[] = [[]]

@@ -2,7 +2,7 @@
 // both reading and writing.
 import { escapeRegex } from '../base/escapes.ts'
 import { labelValue, metricNameLabel, quote, withLabel, type Labels } from './labels.ts'
-import type { Matcher } from './matcher.ts'
+import { selectorsOrAll, type Matcher } from './matcher.ts'
 import { compileMatchers, type CompiledMatcher } from './matching.ts'
 
 export class Scope {
@@ -52,7 +52,7 @@ export function narrowedSelectors(
   selectors: readonly (readonly Matcher[])[],
   scope: readonly Matcher[],
 ): (readonly Matcher[])[] {
-  return (selectors.length === 0 ? [[]] : selectors).map((selector) => narrowedSelector(selector, scope))
+  return selectorsOrAll(selectors).map((selector) => narrowedSelector(selector, scope))
 }
 
 /** The matcher for exactly these values of a label. At least one is needed. */

@@ -30,7 +30,7 @@ type Provider = {
   inheritanceTimer: Timer | null
   sets: Set<string>
   readonly number: number
-  /** The current problems, by the part of the section that they concern; '' for the whole section. */
+  /** The current problems, by the part of the section that they concern, or `wholeSection`. */
   readonly troubles: Map<string, Readonly<{ reason: string; sinceMs: number }>>
 }
 
@@ -191,8 +191,8 @@ export class DiscoveryManager {
     try {
       const { clock } = this.#ports
       const troubles: Provider['troubles'] = new Map()
-      const trouble = (about: string, reason: string): void => {
-        if (reason === '') troubles.delete(about)
+      const trouble = (about: string, reason: string | null): void => {
+        if (reason === null) troubles.delete(about)
         else if (troubles.has(about) || troubles.size < troublesMax)
           troubles.set(about, { reason, sinceMs: troubles.get(about)?.sinceMs ?? clock.nowMs() })
       }

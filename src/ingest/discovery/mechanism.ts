@@ -34,8 +34,11 @@ export type DiscoveryPorts = Readonly<{
   /** Environment variables, such as KUBERNETES_SERVICE_HOST. */
   environment: Readonly<Record<string, string | undefined>>
   /**
-   * Reports a problem to status pages: `about` is the affected part of the section, '' for the whole.
-   * An empty `why` means that the problem is over.
+   * Reports a problem to status pages. `about` is the affected part of the section, or `wholeSection`. `why` is null
+   * once the problem is over.
    */
-  trouble: (about: string, why: string) => void
+  trouble: (about: string, why: string | null) => void
 }>
+
+/** What a problem is about if it affects all of a section. */
+export const wholeSection = ''

@@ -1,7 +1,7 @@
 import { messageOf } from '../../core/base/errors.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
 import type { Timer } from '../../core/ports/clock.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
+import { wholeSection, type DiscoveryPorts, type Mechanism } from './mechanism.ts'
 
 /**
  * A mechanism that refreshes its targets at the start and then every `intervalMs`.
@@ -41,7 +41,7 @@ export function refreshing(
         metrics.refreshDuration.labels(name, config).observe(tookMs / 1000)
         metrics.refreshDurationHistogram.labels(name).observe(tookMs / 1000)
         timer = clock.after(Math.max(0, intervalMs - tookMs), () => void round())
-        trouble('', failure ?? '')
+        trouble(wholeSection, failure)
         if (failure !== null) {
           metrics.refreshFailures.labels(name, config).inc()
           log.error({ discovery: name, config, err: failure }, 'Unable to refresh target groups')

@@ -61,8 +61,8 @@ export class TargetScrape {
   readonly #limits: TargetLimits
   /** The format that the last response's Content-Type stood for. */
   #format: Readonly<{ contentType: string; fallback: string; format: ExpositionFormat }> | null = null
-  /** If not '', every scrape fails with this text, and sends no request. */
-  #forcedError = ''
+  /** If set, every scrape fails with this text, and sends no request. */
+  #forcedError: string | null = null
   #released = false
   #isEnding = false
   /** The rest of a scrape that takes more than one time slice, from its body to the append. */
@@ -108,7 +108,7 @@ export class TargetScrape {
     return this.#target
   }
 
-  forceError(error: string): void {
+  forceError(error: string | null): void {
     this.#forcedError = error
   }
 
@@ -163,7 +163,7 @@ export class TargetScrape {
       metricRelabelRules.length > 0 || this.#target.convertClassicHistogramsToNhcb ? 0 : sampleLimit,
     )
     let response: HttpResponse | null = null
-    let error = this.#forcedError
+    let error = this.#forcedError ?? ''
     let bodyBytes = 0
     if (error === '') {
       try {

@@ -44,8 +44,8 @@ export class ShardSplitter {
    * `#isAnnounced`).
    */
   #seen = { shards: 0, wanted: 0, revision: 0 }
-  /** Why NATS refused this node's last attempt to create a stream or append a marker; '' if it did not. */
-  #failure = ''
+  /** Why NATS refused this node's last attempt to create a stream or append a marker; null if it did not. */
+  #failure: string | null = null
   #timer: Timer | null = null
   #stopped = false
 
@@ -69,7 +69,7 @@ export class ShardSplitter {
     if (shard === null) return []
     const why = this.#obstacle(shard) ?? this.#failure
     return [
-      `shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist${why === '' ? '' : ` (${why})`}`,
+      `shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist${why === null ? '' : ` (${why})`}`,
     ]
   }
 
@@ -152,7 +152,7 @@ export class ShardSplitter {
         await log.restart(child, 1)
         await this.#appendMarker(shard, 2 * modulusOf(shard, total))
       }
-      this.#failure = ''
+      this.#failure = null
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       if (this.#failure !== messageOf(thrown))

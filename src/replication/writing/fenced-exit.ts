@@ -128,7 +128,7 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
   }
 
   await appender.drain()
-  let lastLoggedError = ''
+  let lastLoggedError: string | null = null
   for (;;) {
     try {
       return await seal(deps, write)

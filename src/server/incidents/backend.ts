@@ -10,7 +10,7 @@ import type { DeploymentSource } from '../../analysis/incidents/find-deployments
 import type { SampleSource } from '../../analysis/incidents/from-samples.ts'
 import { incidentMarkdown } from '../../analysis/incidents/markdown.ts'
 import type { IncidentFilter, IncidentReader } from '../../analysis/incidents/reader.ts'
-import { equals } from '../../core/model/matcher.ts'
+import { selectorsOrAll, equals } from '../../core/model/matcher.ts'
 import { metricNameLabel } from '../../core/model/labels.ts'
 import type { Queryable } from '../../storage/query/queryable.ts'
 import { selectorReads } from '../../storage/query/selector-reads.ts'
@@ -124,10 +124,7 @@ async function bucketWarnings(
     const endMs = Math.min(filter.endMs, recordedSinceMs, (await queries().queryable.statistics()).oldestMs - 1)
     if (filter.startMs > endMs) return []
 
-    const matchers = (filter.selectors.length === 0 ? [[]] : filter.selectors).map((ofUser) => [
-      equals(metricNameLabel, 'ALERTS'),
-      ...ofUser,
-    ])
+    const matchers = selectorsOrAll(filter.selectors).map((ofUser) => [equals(metricNameLabel, 'ALERTS'), ...ofUser])
     const query = {
       matchers,
       startMs: filter.startMs,

@@ -6,7 +6,7 @@ import { maxTimeMs, minTimeMs } from '../../web/api/prometheus/parameters.ts'
 import type { TsdbStatus } from '../../web/api/prometheus/status-routes.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { metricNameLabel } from '../../core/model/labels.ts'
-import type { Matcher } from '../../core/model/matcher.ts'
+import { selectorsOrAll, type Matcher } from '../../core/model/matcher.ts'
 import {
   cardinalityOfAll,
   type Cardinality,
@@ -100,10 +100,7 @@ export async function seriesGrowth(
   let cause: GrowthData['cause'] = null
   if (metric !== undefined) {
     const named: Matcher = { name: metricNameLabel, kind: '=', value: metric }
-    const matchers = (selection.matchers.length === 0 ? [[]] : selection.matchers).map((selector) => [
-      ...selector,
-      named,
-    ])
+    const matchers = selectorsOrAll(selection.matchers).map((selector) => [...selector, named])
     const ofMetric = await addedIn({ matchers, focusLabel: 'job' }, 2)
     const label = ofMetric.labelValueCountByLabelName.find(({ name }) => name !== metricNameLabel)
     cause = {

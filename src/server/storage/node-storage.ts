@@ -108,7 +108,7 @@ export function openNodeStorage(
 /** Null if the file is missing or invalid. */
 function readRules(path: string): RetentionRules | null {
   const source = readText(path, nodeConfigFiles, [])
-  return source === null ? null : parseRetentionRules(source, { path, generalMs: 0 }).rules
+  return source === null ? null : parseRetentionRules(source, { path }).rules
 }
 
 /** The settings of the storage that a reload may change. */

@@ -3,6 +3,7 @@
 //
 // The "general" retention is --storage.tsdb.retention.time, where 0 means no limit. Retention rules keep some series
 // for less time. Changed rules take effect only after a delay, and a "hold" is something that keeps them from acting.
+import type { RetentionHold } from '../../../protocols/http/retention-rules.ts'
 import type {
   ConversionProgress,
   DirectoryUsage,
@@ -20,6 +21,7 @@ import { printDuration } from '../../core/model/duration.ts'
 import { matchersKey, type Matcher } from '../../core/model/matcher.ts'
 import { checkPatterns } from '../../core/model/matching.ts'
 import {
+  keepEverything,
   noRetentionRules,
   rulesKey,
   type RetentionRule,
@@ -148,9 +150,8 @@ export class UsageReports {
   async preview({ name, text }: TriedFile, signal: Cancellation): Promise<RetentionPreviewData> {
     const { storage, clock, reserving } = this.#deps
     const { retentionMs } = storage.settings.blocks
-    // `generalMs: 0` turns off the check that no rule exceeds the general retention. The preview shows instead what
-    // raising the general retention would cost
-    const { rules: tried, problems, warnings } = parseRetentionRules(text, { path: name, generalMs: 0 })
+    // A rule may exceed the general retention here: the preview shows what raising that retention would cost
+    const { rules: tried, problems, warnings } = parseRetentionRules(text, { path: name })
     const nowMs = clock.nowMs()
     if (tried === null) {
       const nothing = { warnings: [], rules: [], forecast: null, presentForecast: null }
@@ -186,9 +187,8 @@ export class UsageReports {
     const status = storage.retentionRules.status()
     // The last of `sets` has the rules that are now in the server's file
     const isNew = rulesKey(rules) !== rulesKey(sets.at(-1)!)
-    // A hold with `blocks: null` concerns all blocks, except that the reason `file` only pauses the delay. Nobody knows
-    // when such a hold ends, so the forecast must not count on the rules
-    const isHeld = !isNew && status?.holds.some(({ reason, blocks }) => blocks === null && reason !== 'file') === true
+    // Nobody knows when a hold on all blocks ends, so the forecast must not count on the rules
+    const isHeld = !isNew && status?.holds.some(holdsAllBlocks) === true
     // When a delay ends: Infinity if that is unknown, and -Infinity if there is no delay. New rules restart all delays
     const endOf = (untilMs: number | undefined): number => {
       if (isNew) return clock.nowMs() + delayMs
@@ -199,9 +199,7 @@ export class UsageReports {
     return {
       generalMs: storage.settings.blocks.retentionMs,
       rules,
-      // During the delay, a sample is removed only if all these sets remove it too. `[[]]` is one set without rules, so
-      // that no rule removes anything
-      earlier: isHeld ? [[]] : sets,
+      earlier: isHeld ? keepEverything : sets,
       delayEndMs: endOf(status?.waiting?.untilMs),
       arrivals: (status?.arrivals ?? []).map((arrival) => ({ ...arrival, untilMs: endOf(arrival.untilMs) })),
       blockLengthsFor: (generalMs) => blockRanges(storage.chunkRangeMs, maxBlockMs(generalMs)),
@@ -275,4 +273,9 @@ function progressOf({ afterMs, dense, pending, savedBytes, holds }: ConversionSt
     savedBytes,
     holds: holds.map(({ why, blocks }) => ({ why, blocks })),
   }
+}
+
+/** A hold for the reason `file` has no number of blocks either, but only pauses the delay. */
+function holdsAllBlocks({ reason, blocks }: RetentionHold): boolean {
+  return blocks === null && reason !== 'file'
 }

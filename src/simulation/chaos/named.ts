@@ -24,8 +24,8 @@ export type Named = Readonly<{
 const restMs = 5_000
 const backMsMax = 120_000
 
-/** The reason why a process must not be touched; '' if it may. */
-export function refusal(pid: number): string {
+/** The reason why a process must not be touched; null if it may. */
+export function refusal(pid: number): string | null {
   let command: string[]
   try {
     command = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')
@@ -33,7 +33,7 @@ export function refusal(pid: number): string {
     return `there is no process ${pid}, or this system does not tell what it is`
   }
   const [program = '', script = ''] = command.map((word) => basename(word))
-  if (program === 'nats-server' || (program.startsWith('node') && /^promhive(\.[jt]s)?$/.test(script))) return ''
+  if (program === 'nats-server' || (program.startsWith('node') && /^promhive(\.[jt]s)?$/.test(script))) return null
   return `process ${pid} is neither Promhive nor a nats-server: ${command.join(' ').slice(0, 80)}`
 }
 

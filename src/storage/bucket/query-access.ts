@@ -7,7 +7,7 @@
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { labelPairs, labelsEqual, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'
-import type { Matcher } from '../../core/model/matcher.ts'
+import { selectorsOrAll, type Matcher } from '../../core/model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
@@ -243,7 +243,7 @@ export class Reading {
           if (name !== null || !removed.has(text)) texts.add(text)
     }
 
-    for (const one of matchers.length === 0 ? [[]] : matchers) {
+    for (const one of selectorsOrAll(matchers)) {
       const selector = labelSelector(one, { startMs, endMs })
       const sources = this.listedSources(selector)
       const parts = this.#partsOf(selector, sources)

@@ -70,7 +70,7 @@ export function discoveryBench(): DiscoveryBench {
       userAgent: 'Prometheus/test',
       hostname: 'machine',
       environment: {},
-      trouble: (about, why) => void (why === '' ? troubles.delete(about) : troubles.set(about, why)),
+      trouble: (about, why) => void (why === null ? troubles.delete(about) : troubles.set(about, why)),
     },
     async metric(name, ...labels) {
       const families = await registry.gather()

@@ -15,6 +15,7 @@ export type AlertLimits = Readonly<{
 
 /** The limit that kept an alert from being stored: `perNameMax` or `bytesMax`. */
 export type AlertRefusal = 'name' | 'memory'
+export const isRefusal = (outcome: Alert | AlertRefusal): outcome is AlertRefusal => typeof outcome === 'string'
 
 /**
  * A name that has `rareAlertsMax` alerts or more can add alerts only up to this share of the memory. The rest is kept

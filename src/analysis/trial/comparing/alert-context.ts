@@ -64,6 +64,6 @@ function handicapOf(state: ScrapingState, intervalsByJob: ReadonlyMap<string, nu
 
     const job = labelValue(labels, 'job')
     const isFullyScraped = intervalsByJob.has(job) && !skippedJobs.has(job)
-    return isFullyScraped ? '' : whyMissing
+    return isFullyScraped ? '' : (whyMissing ?? '')
   }
 }

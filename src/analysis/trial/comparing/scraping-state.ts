@@ -36,13 +36,13 @@ export function impairedRules(state: ScrapingState): Set<string> {
   return impaired
 }
 
-/** Why Prometheus may have series from other sources than the trial's targets; '' if it has none. */
-export function whySeriesAreMissing({ facts, skipped }: ScrapingState): string {
+/** Why Prometheus may have series from other sources than the trial's targets; null if it has none. */
+export function whySeriesAreMissing({ facts, skipped }: ScrapingState): string | null {
   if (skipped.length > 0) return 'The trial lacks the series of the jobs in --skip-job.'
 
   const receives =
     ['web.enable-remote-write-receiver', 'web.enable-otlp-receiver'].some((name) => facts.flags[name] === 'true') ||
     featuresOf(facts.flags).some((name) => name.endsWith('-receiver')) ||
     /^remote_read:/m.test(facts.configYaml)
-  return receives ? 'Prometheus also gets samples from other servers, which the trial lacks.' : ''
+  return receives ? 'Prometheus also gets samples from other servers, which the trial lacks.' : null
 }

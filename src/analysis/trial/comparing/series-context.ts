@@ -31,7 +31,7 @@ export function seriesContext(
   const slowestMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...targets.map(intervalMsOf)]))
   // The rules that lack samples from before the trial, and those that depend on them
   const impaired = impairedRules(state)
-  // Why Prometheus may have sources of series that the trial lacks, such as skipped jobs; '' if it has none
+  // Why Prometheus may have sources of series that the trial lacks, such as skipped jobs; null if it has none
   const whyMissing = whySeriesAreMissing(state)
 
   /** The version changes that could affect a series, whichever version Prometheus has. */
@@ -64,7 +64,7 @@ export function seriesContext(
       // A rule that lacks a part of its input may return fewer series, or more
       const mayNeedMissingSource =
         ruleIntervalsMs.has(name) || (holder === 'theirs' && (sources.length === 0 || skipped.has(instanceKey(labels))))
-      return whyMissing !== '' && mayNeedMissingSource ? notCompared(whyMissing) : null
+      return whyMissing !== null && mayNeedMissingSource ? notCompared(whyMissing) : null
     },
 
     changes: (labels) => changesOf(labels).filter((id) => predates(facts.version, id)),

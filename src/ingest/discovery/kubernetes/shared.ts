@@ -29,8 +29,8 @@ type Shared = {
   readonly listeners: Set<Listener<unknown>>
   started: boolean
   synced: boolean
-  /** Description of the current problem; '' if there is none. */
-  failure: string
+  /** Description of the current problem; null if there is none. */
+  failure: string | null
   users: number
 }
 
@@ -64,7 +64,7 @@ export class SharedWatches {
         shared.started = true
         for (const [key, value] of collection.entries()) listener.changed('add', key, undefined, value)
         if (shared.synced) listener.synced()
-        if (shared.failure !== '') listener.failed(shared.failure)
+        if (shared.failure !== null) listener.failed(shared.failure)
       },
       stop: () => {
         listeners.delete(listener as Listener<unknown>)
@@ -82,7 +82,7 @@ export class SharedWatches {
       listeners,
       started: false,
       synced: false,
-      failure: '',
+      failure: null,
       users: 0,
       collection: new Collection({
         ...options,
@@ -100,7 +100,7 @@ export class SharedWatches {
           for (const listener of listeners) listener.failed(why)
         },
         recovered() {
-          shared.failure = ''
+          shared.failure = null
           for (const listener of listeners) listener.recovered()
         },
       }),

@@ -13,7 +13,7 @@ import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { Timer } from '../../../core/ports/clock.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
-import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { wholeSection, type DiscoveryPorts, type Mechanism } from '../mechanism.ts'
 import { hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
 import type { HttpClient } from '../../../core/ports/http.ts'
 import { pause } from '../../../core/ports/pause.ts'
@@ -181,7 +181,7 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
         if (options.allowStale) parameters.push(['stale', 'true'])
         const response = await ask<T>(path, parameters, signal)
         if (signal.aborted) return
-        trouble(path, '')
+        trouble(path, null)
         // a lower index means that the server has restarted
         if (response.index !== index || index === 0) changed(response.value)
         index = response.index < index ? 0 : response.index
@@ -211,11 +211,11 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
         datacenter = value.Config?.Datacenter ?? ''
         if (datacenter === '')
           throw new PromhiveError('DISCOVERY', `invalid value '${datacenter}' for Config.Datacenter`)
-        trouble('', '')
+        trouble(wholeSection, null)
       } catch (thrown) {
         if (signal.aborted) break
         metrics.consulFailures.inc()
-        trouble('', messageOf(thrown))
+        trouble(wholeSection, messageOf(thrown))
         log.error({ discovery: 'consul', err: messageOf(thrown) }, 'Error retrieving datacenter name')
         await pause(clock, retryMs, signal)
       }
@@ -301,7 +301,7 @@ async function watchServices(
       for (const name of gone) {
         watched.get(name)!.abort()
         watched.delete(name)
-        trouble(`health/service/${encodeURIComponent(name)}`, '')
+        trouble(`health/service/${encodeURIComponent(name)}`, null)
         settled(name)
       }
       if (watched.size === 0) held = null

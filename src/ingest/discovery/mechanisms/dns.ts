@@ -40,7 +40,7 @@ function open(options: DnsDiscovery, config: string, ports: DiscoveryPorts): Mec
         metrics.dnsLookups.inc()
         try {
           const targets = await targetsOf(resolver, name, options)
-          trouble(name, '')
+          trouble(name, null)
           return { source: name, targets, labels: [] }
         } catch (thrown) {
           metrics.dnsLookupFailures.inc()

@@ -104,12 +104,12 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
       log.error({ discovery: 'file', path, err: messageOf(thrown) }, 'Error expanding glob')
     }
     const present = new Set(options.files.flatMap((pattern) => matching(pattern, onUnknown)))
-    for (const path of unlistedBefore) if (!unlisted.has(path)) trouble(path, '')
+    for (const path of unlistedBefore) if (!unlisted.has(path)) trouble(path, null)
     for (const path of present) {
       const before = known.get(path) ?? 0
       try {
         const groups = read(path)
-        trouble(path, '')
+        trouble(path, null)
         if (groups === null) continue
         appendAll(out, groups)
         appendAll(out, removed(path, groups.length, before))
@@ -131,7 +131,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
       appendAll(out, removed(path, 0, count))
       known.delete(path)
       digests.delete(path)
-      trouble(path, '')
+      trouble(path, null)
       metrics.fileTimes.remove(owner, path)
     }
     metrics.fileScanDuration.observe((clock.monotonicMs() - started) / 1000)

@@ -173,7 +173,7 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
         trouble(wanted.path, `${name}${namespace === '' ? '' : ` in ${namespace}`}: ${why}`)
         waited()
       },
-      recovered: () => trouble(wanted.path, ''),
+      recovered: () => trouble(wanted.path, null),
     })
     collections.set(`${kind}/${namespace}`, collection)
   }

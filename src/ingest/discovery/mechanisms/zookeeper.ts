@@ -12,7 +12,7 @@ import type { Labels } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import type { Found } from '../zookeeper/tree.ts'
-import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { wholeSection, type DiscoveryPorts, type Mechanism } from '../mechanism.ts'
 import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
 import { pause } from '../../../core/ports/pause.ts'
 import { nextWaitMs } from '../../../core/base/back-off.ts'
@@ -100,13 +100,13 @@ function zookeeperDiscovery(
     Array.from(found).flatMap(([source, data]) => {
       // A node without data is only a parent of other nodes, not a member.
       if (data === null || data.length === 0) {
-        trouble(source, '')
+        trouble(source, null)
         return members.delete(source) ? [{ source, targets: [], labels: [] }] : []
       }
       try {
         const target = memberOf(new Fields(parseJsonText(decodeJsonText(data)), ''), source)
         members.add(source)
-        trouble(source, '')
+        trouble(source, null)
         return [{ source, targets: [target], labels: [] }]
       } catch (thrown) {
         // the node's last target is kept
@@ -152,7 +152,7 @@ function zookeeperDiscovery(
         watching(tree.size)
         const groups = groupsOf(found)
         for (const path of paths) {
-          if (tree.has(path)) trouble(`path ${path}`, '')
+          if (tree.has(path)) trouble(`path ${path}`, null)
           else if (await connection.exists(path)) changed.add(path)
           else if (found.has(path)) failed(`path ${path}`, `path ${path} does not exist`, 'Error reading ZooKeeper')
         }
@@ -175,13 +175,13 @@ function zookeeperDiscovery(
     for (let attempt = 0; !stopped.signal.aborted; attempt++) {
       const recovered = (): void => {
         waitMs = retryMs
-        trouble('', '')
+        trouble(wholeSection, null)
       }
       try {
         await follow(servers[attempt % servers.length]!, emit, recovered)
       } catch (thrown) {
         if (stopped.signal.aborted) return
-        failed('', messageOf(thrown), 'Error following ZooKeeper')
+        failed(wholeSection, messageOf(thrown), 'Error following ZooKeeper')
       }
       await pause(clock, waitMs, stopped.signal)
       waitMs = nextWaitMs(waitMs, retryMsMax)

@@ -103,8 +103,8 @@ export class Claimant {
    * The last attempt at a renewal: its time on the monotonic clock, and the number of claims and renames in the bucket.
    */
   #lastRenewal = { atMs: -Infinity, records: 0 }
-  /** Why the last check could not read or write the claim; '' if it could. */
-  #failure = ''
+  /** Why the last check could not read or write the claim; null if it could. */
+  #failure: string | null = null
   /** By labels: the claims whose expiry is awaited, and since when they are unchanged. */
   readonly #awaitedClaims = new Map<string, { versions: string; sinceMs: number; isProbed?: true }>()
   #timer: Timer | null = null
@@ -177,7 +177,7 @@ export class Claimant {
   #check(occasion: Occasion = 'timer'): Promise<void> {
     return this.#serial.run(async () => {
       const { history } = this.#deps
-      this.#failure = ''
+      this.#failure = null
       if (history.listed === null) await history.list()
 
       for (const rename of unwrittenRenames(this.#identity.stored.renames, history.listed!))
@@ -248,7 +248,7 @@ export class Claimant {
     if (successors.length > 0) await this.#putRename({ ...this.#newRename(successors[0]!.labels, labels), finalMs: 0 })
 
     const problem = `this server deletes nothing in the bucket until it can renew its claim: ${this.#failure}`
-    if (this.#failure !== '')
+    if (this.#failure !== null)
       return { ...holding(labels), state: 'unclaimed', deletionsUntilMs: this.#startedMs, problem }
     if (rivals.length > 0)
       this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
@@ -262,7 +262,13 @@ export class Claimant {
   async #isRenewalDue({ all }: Holders): Promise<boolean> {
     const { claims, renames } = this.#deps.history.listed!
     const own = all.find((claim) => this.#identity.hasWritten(claim))
-    if (own === undefined || own.isStopped || own.isReleased || this.#standing.state !== 'held' || this.#failure !== '')
+    if (
+      own === undefined ||
+      own.isStopped ||
+      own.isReleased ||
+      this.#standing.state !== 'held' ||
+      this.#failure !== null
+    )
       return true
 
     const ofOtherLabels = claims.filter(
@@ -304,7 +310,7 @@ export class Claimant {
     const reusedMs = isReuse ? renewedMs : (holders.all[0]?.reusedMs ?? 0)
     const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false, replaced, reusedMs }
 
-    if (this.#failure === '')
+    if (this.#failure === null)
       await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
     if (rename) await this.#putRename(rename)
     // The claim on the old labels keeps its token, because the original of a copy must still recognize that claim

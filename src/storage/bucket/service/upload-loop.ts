@@ -23,8 +23,8 @@ const failureMessages = {
 }
 
 export type UploadLoop = Readonly<{
-  /** Why the last upload of blocks, and that of deletions, has failed; '' if it succeeded. */
-  troubles: Readonly<Record<'upload' | 'deletion', string>>
+  /** Why the last upload of blocks, and that of deletions, has failed; null if it succeeded. */
+  troubles: Readonly<Record<'upload' | 'deletion', string | null>>
   stop(): void
 }>
 
@@ -76,9 +76,9 @@ export function startUploadLoop({
   let isRunning = false
   let dueMs = 0
 
-  const troubles = { upload: '', deletion: '' }
-  const setTrouble = (task: keyof typeof troubles, why = ''): void => {
-    if (why !== '' && why !== troubles[task] && !isClosed) logger.warn({ err: why }, failureMessages[task])
+  const troubles: Record<'upload' | 'deletion', string | null> = { upload: null, deletion: null }
+  const setTrouble = (task: keyof typeof troubles, why: string | null): void => {
+    if (why !== null && why !== troubles[task] && !isClosed) logger.warn({ err: why }, failureMessages[task])
     troubles[task] = why
   }
 
@@ -101,20 +101,20 @@ export function startUploadLoop({
         // Queries and retention still need to know which samples the bucket has. The history thread reports why this
         // server may not write.
         if (isAtWork) await shipping.observe()
-        setTrouble('upload')
-        setTrouble('deletion')
+        setTrouble('upload', null)
+        setTrouble('deletion', null)
         return false
       }
 
       // After a crash, a server is `recovering` until it is sure not to be a copy of a running one. Deletions wait.
       if (client.status!.standing.state !== 'recovering')
-        setTrouble('deletion', await client.call('uploadDeletions', null).then(() => '', messageOf))
+        setTrouble('deletion', await client.call('uploadDeletions', null).then(() => null, messageOf))
 
       // Blocks left from an earlier run are uploaded, or dropped if another node uploads now
       await client.call(isAtWork ? 'upload' : 'drop', null)
       const hasMore = isAtWork && (await shipping.run())
       if (isAtWork) await hive?.exchange.announce()
-      setTrouble('upload')
+      setTrouble('upload', null)
       return hasMore
     } catch (thrown) {
       // Uploads need local disk space, which the cache of downloaded blocks can give up
@@ -159,7 +159,7 @@ export function startUploadLoop({
     isRunning = false
 
     if (hasMore) uploadAfter(shortWaitMs)
-    else if (hive !== null && troubles.upload !== '') uploadAfter(hiveRetryMs)
+    else if (hive !== null && troubles.upload !== null) uploadAfter(hiveRetryMs)
     else uploadAfter(uploadEveryMs)
   }
 

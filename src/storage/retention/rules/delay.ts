@@ -11,7 +11,7 @@ import type { Logger } from '../../../core/base/logger.ts'
 import { failure, type Result } from '../../../core/base/result.ts'
 import { count, list, object, text, textOf, type Shape } from '../../../core/base/shape.ts'
 import type { MatchKind } from '../../../core/model/matcher.ts'
-import { rulesKey, type RetentionRule } from '../../../core/model/retention-rules.ts'
+import { keepEverything, rulesKey, type RetentionRule } from '../../../core/model/retention-rules.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { readState, writeState, type StateFormat } from '../../../core/ports/state-file.ts'
@@ -88,7 +88,7 @@ export class RuleDelay {
     if (rulesKey(rules) === rulesKey(this.#record.current)) return false
 
     const distinct = [...new Map(this.sets.map((set) => [rulesKey(set), set])).values()]
-    const earlier = distinct.length > earlierMax ? [[]] : distinct
+    const earlier = distinct.length > earlierMax ? keepEverything : distinct
     this.#countedMs = null
     // Without rules, there is nothing to wait for
     this.#change({ current: rules, earlier: rules.length === 0 ? [] : earlier, waitedMs: 0 })

@@ -15,6 +15,7 @@ import type { MetricFamily } from '../../../core/base/metrics.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { stepsWhile, type Steps } from '../../../core/base/steps.ts'
 import { utf8Text } from '../../../core/base/bytes.ts'
+import { selectorsOrAll } from '../../../core/model/matcher.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../tsdb/block/directory.ts'
@@ -444,8 +445,7 @@ export class WorkerBlocks {
 
   selectEach(selectors: Selectors, startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
     for (const block of this.#listed(startMs, endMs))
-      for (const matchers of selectors.length === 0 ? [[]] : selectors)
-        use(block.selectCompiled(matchers, startMs, endMs))
+      for (const matchers of selectorsOrAll(selectors)) use(block.selectCompiled(matchers, startMs, endMs))
   }
 
   /** The blocks that lists of labels and series read for a range. */

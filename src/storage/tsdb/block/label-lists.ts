@@ -2,7 +2,7 @@
 // its own blocks, and most of these have the same texts. Blocks never change, so the merged list is cached.
 import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
 import { compareText } from '../../../core/model/labels.ts'
-import { matchersKey } from '../../../core/model/matcher.ts'
+import { matchersKey, selectorsOrAll } from '../../../core/model/matcher.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { BlockReader } from './reader.ts'
 
@@ -52,7 +52,7 @@ function mergedList(
 
   const found = new Set<string>()
   for (const block of blocks) {
-    for (const matchers of selectors.length === 0 ? [[]] : selectors) {
+    for (const matchers of selectorsOrAll(selectors)) {
       for (const text of read(block, matchers)) found.add(text)
       onCount?.(found.size)
     }

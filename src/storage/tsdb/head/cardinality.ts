@@ -1,6 +1,6 @@
 // Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to
 // show ten, so names are made only for the entries that are shown.
-import type { Matcher } from '../../../core/model/matcher.ts'
+import { selectorsOrAll, type Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
 import type { Head } from './head.ts'
 import { selectSeries } from './select.ts'
@@ -110,7 +110,7 @@ function countsOf(head: Head, { matchers, createdFromMs }: CardinalityScope, sha
   const isCounted = new Uint8Array(head.count)
   const fromUs = (createdFromMs ?? -Infinity) * 1000
   let total = 0
-  for (const selector of matchers.length === 0 ? [[]] : matchers) {
+  for (const selector of selectorsOrAll(matchers)) {
     for (const series of selectSeries(head, compileMatchers(selector), shards)) {
       if (isCounted[series] === 1 || head.created[series]! < fromUs) continue
       isCounted[series] = 1

@@ -107,7 +107,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
         ...dependencies,
         authorize,
         // The part of the URL that handlers do not see; none for a route that is registered at the root
-        prefix: url === route.path || url === route.alsoAtRoot ? '' : prefix,
+        prefix: url === route.path || url === route.pathAtRoot ? '' : prefix,
       }
       const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, context, request, reply)
       unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
@@ -118,7 +118,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
   for (const route of [...(access === null ? [] : loginRoutes(access, surface)), ...surface.routes])
     add(route, prefix.replaceAll(':', '::') + route.path)
   for (const route of prefix === '' ? [] : surface.routes)
-    if (route.alsoAtRoot) add(route, route.alsoAtRoot === true ? route.path : route.alsoAtRoot)
+    if (route.alsoAtRoot) add(route, route.pathAtRoot ?? route.path)
   for (const route of surface.grpc ?? []) add(route, route.path, { protocol: 'grpc' })
   for (const options of unique.values()) app.route(options)
 }

@@ -140,8 +140,10 @@ export type Route = Readonly<{
   api?: boolean
   /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
-  /** The route is also served without the route prefix, if there is one. A string gives it another path there. */
-  alsoAtRoot?: boolean | string
+  /** The route is also served without the route prefix, if there is one. */
+  alsoAtRoot?: boolean
+  /** The path that `alsoAtRoot` serves. Default: `path`. */
+  pathAtRoot?: string
   /**
    * The body is not parsed as a form: the handler reads it, and reserves memory for it. Add the format of such a body
    * to test/e2e/request-memory.resources.test.ts.

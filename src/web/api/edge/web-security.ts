@@ -202,8 +202,8 @@ export class WebGuard {
   /** Runs one comparison at a time, because each uses most of a core. */
   readonly #comparisons = new Serial()
   #waiting = 0
-  /** The token bucket of the rate limit; -1 until the first request fills it. */
-  #tokens = -1
+  /** The token bucket of the rate limit; null until the first request fills it. */
+  #tokens: number | null = null
   #filledAtMs = 0
 
   /** @param openPaths where `check` demands no password; `all` if an access file decides this instead. */
@@ -298,7 +298,7 @@ export class WebGuard {
     const { rateLimit } = options
     if (rateLimit === null || rateLimit.intervalMs <= 0) return true
     const nowMs = this.#clock.monotonicMs()
-    if (this.#tokens < 0) this.#tokens = rateLimit.burst
+    if (this.#tokens === null) this.#tokens = rateLimit.burst
     else this.#tokens = Math.min(rateLimit.burst, this.#tokens + (nowMs - this.#filledAtMs) / rateLimit.intervalMs)
     this.#filledAtMs = nowMs
     if (this.#tokens < 1) return false

@@ -85,7 +85,8 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
     ...apiAt('/mimir/alertmanager'),
     ...['GET', 'POST', 'DELETE'].map((method) => ({
       ...forward('/mimir', method, configPath, 'configure'),
-      alsoAtRoot: configPath,
+      alsoAtRoot: true,
+      pathAtRoot: configPath,
     })),
   ]
 }

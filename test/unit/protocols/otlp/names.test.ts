@@ -28,14 +28,14 @@ it.each<[name: string, unit: string, kind: NamedKind, escaped: string, utf8: str
   ['2xx', '', 'other', '_2xx', '2xx'],
   ['a__b..c', 'µ%/h', 'other', 'a_b_c_per_hour', 'a__b..c_µ%_per_hour'],
 ])('%s in %s, a %s: %s or %s', (name, unit, kind, escaped, utf8) => {
-  expect(metricNameOf(name, unit, kind, options('UnderscoreEscapingWithSuffixes')).name).toBe(escaped)
-  expect(metricNameOf(name, unit, kind, options('NoUTF8EscapingWithSuffixes')).name).toBe(utf8)
-  expect(metricNameOf(name, unit, kind, options('NoTranslation')).name).toBe(name)
+  expect(metricNameOf(name, unit, kind, options('UnderscoreEscapingWithSuffixes')).value).toBe(escaped)
+  expect(metricNameOf(name, unit, kind, options('NoUTF8EscapingWithSuffixes')).value).toBe(utf8)
+  expect(metricNameOf(name, unit, kind, options('NoTranslation')).value).toBe(name)
 })
 
 it('keeps underscores, and adds nothing, without suffixes', () => {
   const name = (text: string): string =>
-    metricNameOf(text, 's', 'counter', options('UnderscoreEscapingWithoutSuffixes')).name
+    metricNameOf(text, 's', 'counter', options('UnderscoreEscapingWithoutSuffixes')).value
   expect(['a__b..c', '2xx', '.a.'].map(name)).toEqual(['a__b_c', '_2xx', 'a'])
 })
 
@@ -49,7 +49,7 @@ it('refuses names of which nothing is left', () => {
 it('makes names of labels', () => {
   const labels = ['http.method', '1st', '_private', '__reserved__', 'a..b']
   const made = (more: Partial<NamingOptions>): string[] =>
-    labels.map((label) => labelNameOf(label, options('UnderscoreEscapingWithSuffixes', more)).name)
+    labels.map((label) => labelNameOf(label, options('UnderscoreEscapingWithSuffixes', more)).value)
   expect(made({})).toEqual(['http_method', 'key_1st', 'key_private', '__reserved__', 'a__b'])
   const single = { labelNamePreserveMultipleUnderscores: false, labelNameUnderscoreSanitization: false }
   expect(made(single)).toEqual(['http_method', 'key_1st', '_private', '__reserved__', 'a_b'])

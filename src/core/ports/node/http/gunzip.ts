@@ -91,7 +91,7 @@ class Inflater {
   readonly #left: Uint32Array
   #input: Uint8Array = nothing
   #at = 0
-  #problem = ''
+  #problem: string | null = null
 
   private constructor(stream: Gunzip, handle: Handle, left: Uint32Array) {
     this.#stream = stream
@@ -123,7 +123,7 @@ class Inflater {
   open(input: Uint8Array): void {
     this.#input = input
     this.#at = 0
-    this.#problem = ''
+    this.#problem = null
   }
 
   /**
@@ -136,7 +136,7 @@ class Inflater {
     const room = Math.min(into.bytes.length - into.length, stepBytes)
     const input = this.#input
     this.#handle.writeSync(constants.Z_FINISH, input, this.#at, input.length - this.#at, into.bytes, into.length, room)
-    if (this.#problem !== '') {
+    if (this.#problem !== null) {
       this.drop()
       throw new PromhiveError('UNAVAILABLE', `gzip: ${this.#problem}`)
     }
