@@ -43,7 +43,7 @@ type Entry = {
   /** The last reported problem, with the generation of the resource. */
   reported: string | null
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
-  fileWarning: string
+  fileWarning: string | null
   /** Secrets and ConfigMaps that the resource names. */
   assets: ReadonlySet<string>
 }
@@ -125,7 +125,7 @@ export class AlertmanagerConfigs {
               sections: null,
               state: 'waiting',
               reported: null,
-              fileWarning: '',
+              fileWarning: null,
               assets: new Set(),
             })
           this.#schedule()
@@ -194,7 +194,7 @@ export class AlertmanagerConfigs {
     let why: string | null = null
     try {
       const warning = checkFileAccess(resource, this.#options.fileAccess)
-      if (warning !== '' && warning !== entry.fileWarning)
+      if (warning !== null && warning !== entry.fileWarning)
         this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
       entry.fileWarning = warning
       const sections = alertmanagerSections(resource, this.#options.isEnforced, this.#assets.of(namespace, assets))

@@ -27,16 +27,16 @@ const userMaps = new Set([
 ])
 
 /**
- * Returns a warning if the resource names files and no namespaces are configured, otherwise ''.
+ * Returns a warning if the resource names files and no namespaces are configured, otherwise null.
  * @throws PromhiveError CONFIG_INVALID if it names files and may not.
  */
 export function checkFileAccess(
   { namespace, spec }: Readonly<{ namespace: string; spec: unknown }>,
   access: FileAccess,
-): string {
-  if (access.namespaces.includes('*') || access.namespaces.includes(namespace)) return ''
+): string | null {
+  if (access.namespaces.includes('*') || access.namespaces.includes(namespace)) return null
   const fields = fileFields(spec, '').join(', ')
-  if (fields === '') return ''
+  if (fields === '') return null
   if (access.namespaces.length === 0)
     return `${fields}: its author can read any file of this pod; restrict this with --${access.flag}`
   throw new PromhiveError(

@@ -62,7 +62,7 @@ type Entry = {
   /** Generation and message of the last event. */
   reported: string
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
-  fileWarning: string
+  fileWarning: string | null
   /** Secrets and ConfigMaps that the resource names. */
   assets: ReadonlySet<string>
 }
@@ -291,7 +291,7 @@ export class Monitors {
               state: 'waiting',
               reason: '',
               reported: '',
-              fileWarning: '',
+              fileWarning: null,
               assets: new Set(),
             })
           this.#dirty.add(id)
@@ -437,7 +437,7 @@ export class Monitors {
   #checkFiles(entry: Entry): void {
     const { kind, namespace, name } = entry.resource
     const warning = checkFileAccess(entry.resource, this.#options.fileAccess)
-    if (warning !== '' && warning !== entry.fileWarning)
+    if (warning !== null && warning !== entry.fileWarning)
       this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
     entry.fileWarning = warning
   }

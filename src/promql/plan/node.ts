@@ -54,7 +54,7 @@ export type NodeBody =
       args: readonly Node[]
       /** String arguments in their order. */
       strings: readonly string[]
-      /** For absent and absent_over_time, the labels of the result; for info, the data label matchers. */
+      /** The matchers of the selector argument as the query has them, for absent, absent_over_time and info. */
       matchers: readonly Matcher[]
       /** Positions of the call and of its arguments. */
       spans: Spans

@@ -131,8 +131,8 @@ export class History {
   /** The storage's deletions, which the last list may lack. */
   #storageDeletions: readonly Deletion[] = []
   readonly #maintenance: Maintenance
-  /** Why the last upload failed; '': it did not. */
-  #uploadTrouble = ''
+  /** Why the last upload failed; null if it did not. */
+  #uploadTrouble: string | null = null
   #listing: Promise<void> | null = null
   #timer: Timer | null = null
   #closed = false
@@ -197,7 +197,7 @@ export class History {
   async upload(): Promise<void> {
     try {
       await this.#uploader.run()
-      this.#uploadTrouble = ''
+      this.#uploadTrouble = null
     } catch (thrown) {
       this.#uploadTrouble = messageOf(thrown)
       throw thrown
@@ -519,7 +519,7 @@ export class History {
       },
       failing: {
         claim: this.#standing.state === 'unclaimed',
-        compaction: this.#maintenance.trouble !== '',
+        compaction: this.#maintenance.trouble !== null,
         cleanup: this.#maintenance.cleanupFailure !== null,
       },
       removals: this.#removals,
@@ -533,9 +533,7 @@ export class History {
     const { trouble, name: bucket } = this.#bucket
     const uploadedUntilMs = this.#uploadedUntilMs()
     const failures = new Set(
-      [trouble ?? '', this.#standing.problem, this.#uploadTrouble, this.#maintenance.trouble].filter(
-        (why) => why !== '',
-      ),
+      [trouble, this.#standing.problem, this.#uploadTrouble, this.#maintenance.trouble].filter((why) => why !== null),
     )
 
     return {

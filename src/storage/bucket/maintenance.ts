@@ -83,8 +83,8 @@ export class Maintenance {
   #partialSinceMs: ReadonlyMap<string, number> = new Map()
   /** Problems that were already logged. */
   #reported: ReadonlySet<string> = new Set()
-  /** Why the last piece of work failed; '': it did not. */
-  trouble = ''
+  /** Why the last piece of work failed; null if it did not. */
+  trouble: string | null = null
   /** Why blocks could not be marked or removed, and when that is tried again; null if they could. */
   cleanupFailure: Readonly<{ why: string; untilMs: number }> | null = null
   /** For the status: the numbers of finished jobs, and of failures of all kinds. */
@@ -114,7 +114,7 @@ export class Maintenance {
     this.#reported = new Set(problems)
 
     if (clock.monotonicMs() < this.#pausedUntilMs) return false
-    this.trouble = ''
+    this.trouble = null
     if (clock.monotonicMs() >= (this.cleanupFailure?.untilMs ?? Infinity)) this.cleanupFailure = null
     if (this.#otherCompactor(catalog, labels) !== null) return false
 

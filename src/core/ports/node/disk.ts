@@ -109,8 +109,8 @@ const hasSyncedWrites = process.platform === 'linux'
 class NodeFile implements DiskFile {
   readonly path: string
   #fd: number
-  /** A second descriptor of the file, for synced writes. Null: not opened yet; -1: the system does not support it. */
-  #syncedFd: number | null = null
+  /** A second descriptor of the file, for synced writes. Null if it is not open yet; `none` if it cannot be opened. */
+  #syncedFd: number | 'none' | null = null
   constructor(path: string, fd: number) {
     this.path = path
     this.#fd = fd
@@ -150,12 +150,12 @@ class NodeFile implements DiskFile {
     // A write with O_DSYNC needs one round trip to the thread pool instead of two. With few writes, most of the cost is
     // waking up threads
     this.#syncedFd ??= this.#openSynced()
-    if (this.#syncedFd !== null && this.#syncedFd >= 0) return this.#writeAll(this.#syncedFd, parts, position)
+    if (typeof this.#syncedFd === 'number') return this.#writeAll(this.#syncedFd, parts, position)
     await this.#writeAll(this.#fd, parts, position)
     await this.sync()
   }
-  #openSynced(): number | null {
-    if (!hasSyncedWrites) return -1
+  #openSynced(): number | 'none' | null {
+    if (!hasSyncedWrites) return 'none'
     let fd = -1
     let mayWorkLater = false
     try {
@@ -168,7 +168,7 @@ class NodeFile implements DiskFile {
       mayWorkLater = isShortage(thrown)
     }
     if (fd >= 0) fs.closeSync(fd)
-    return mayWorkLater ? null : -1
+    return mayWorkLater ? null : 'none'
   }
   async #writeAll(fd: number, parts: readonly Uint8Array[], position: number): Promise<void> {
     let rest = parts.filter((part) => part.length > 0)
@@ -205,10 +205,11 @@ class NodeFile implements DiskFile {
   close(): void {
     if (this.#fd < 0) return
     const fd = this.#fd
-    const synced = this.#syncedFd ?? -1
-    this.#fd = this.#syncedFd = -1
+    const synced = this.#syncedFd
+    this.#fd = -1
+    this.#syncedFd = 'none'
     attempt('close', this.path, () => {
-      if (synced >= 0) fs.closeSync(synced)
+      if (typeof synced === 'number') fs.closeSync(synced)
       fs.closeSync(fd)
     })
   }

@@ -155,7 +155,7 @@ export class Claimant {
     if (state === 'unclaimed' && write === 'samples') return
     throw new PromhiveError(
       'UNAVAILABLE',
-      problem || `the claim on the labels ${printLabels(this.#configuredLabels)} is being checked`,
+      problem ?? `the claim on the labels ${printLabels(this.#configuredLabels)} is being checked`,
     )
   }
 
@@ -203,7 +203,7 @@ export class Claimant {
 
   #setStanding(standing: Standing): void {
     const { history, logger } = this.#deps
-    if (standing.problem !== '' && standing.problem !== this.#standing.problem)
+    if (standing.problem !== null && standing.problem !== this.#standing.problem)
       logger.warn(
         { problem: standing.problem },
         'this server does not hold the claim on its external labels in the bucket',
@@ -220,7 +220,7 @@ export class Claimant {
     const standing = await this.#take(to, occasion, { from, old, isOwner })
     if (standing.state === 'held' || standing.state === 'unclaimed' || !isOwner) return standing
 
-    const problem = `${standing.problem}. Meanwhile this server keeps the labels ${printLabels(from)}`
+    const problem = `${standing.problem ?? ''}. Meanwhile this server keeps the labels ${printLabels(from)}`
     return { ...(await this.#take(from, occasion)), problem, isRefused: standing.isRefused }
   }
 

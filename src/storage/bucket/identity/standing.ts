@@ -26,12 +26,12 @@ export type Standing = Readonly<{
   deletionsUntilMs: number | null
   /** Whether the configured labels are another server's, even if it still holds its old ones. */
   isRefused: boolean
-  /** For the operator; '' if there is none. */
-  problem: string
+  /** For the operator; null if there is none. */
+  problem: string | null
 }>
 
 export function holding(labels: Labels): Standing {
-  return { labels, state: 'held', deletionsUntilMs: null, isRefused: false, problem: '' }
+  return { labels, state: 'held', deletionsUntilMs: null, isRefused: false, problem: null }
 }
 
 export function waiting(labels: Labels, deletionsUntilMs: number): Standing {
