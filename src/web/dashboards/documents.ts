@@ -24,11 +24,11 @@ type Found = Omit<Document, 'dashboard'> & Readonly<{ dashboard: Json | null }>
 export const isYaml = (file: string): boolean => /\.ya?ml$/i.test(file)
 export const withoutBom = (text: string): string => text.replace(/^\uFEFF/, '')
 
-/** Names the first line with bytes that could not be decoded; '' if there is none. */
-export function encodingProblem(text: string): string {
+/** Names the first line with bytes that could not be decoded; null if there is none. */
+export function encodingProblem(text: string): string | null {
   const at = text.indexOf('\uFFFD')
   return at < 0
-    ? ''
+    ? null
     : `line ${text.slice(0, at).split('\n').length} has characters that are shown as \uFFFD: save the file as UTF-8`
 }
 

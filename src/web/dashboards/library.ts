@@ -94,9 +94,9 @@ type Entry = Readonly<{
   /** As in `OwnDashboard`. */
   needs: readonly string[]
 }>
-/** A file as of the last check. It is read again when its `stamp` (size and version) changes. `problem` may be ''. */
+/** A file as of the last check. It is read again when its `stamp` (size and version) changes. */
 type FileEntry = Pick<SourceFile, 'namespace' | 'owned'> &
-  Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string; source: DashboardFiles }>
+  Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string | null; source: DashboardFiles }>
 type Located = Readonly<{ document: Document; listed: ListedDashboard; file: FileEntry | null }>
 
 export class DashboardLibrary {
@@ -244,7 +244,7 @@ export class DashboardLibrary {
     const problems: { file: string; problem: string }[] = []
     for (const { source, path, entries, problem, namespace } of this.#filesFor(viewer)) {
       const file = (source.prefix ?? '') + path
-      if (problem !== '') problems.push({ file, problem })
+      if (problem !== null) problems.push({ file, problem })
       for (const entry of entries) {
         const { uid: written, folder } = entry.listed
         const isTakenByOtherNamespace = (shown.get(written)?.namespace ?? namespace) !== namespace

@@ -61,9 +61,9 @@ function printRemarks(file: string, queryFeatures: PromqlFeatures | undefined, i
 
   // The server shows such a file too, so this is no failure
   const problem = encodingProblem(text)
-  if (problem !== '') print(`  WARNING: ${problem}`)
+  if (problem !== null) print(`  WARNING: ${problem}`)
 
-  let hasRemarks = problem !== ''
+  let hasRemarks = problem !== null
   for (const { dashboard, name } of documents) {
     const {
       title,
