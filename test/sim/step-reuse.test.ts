@@ -149,6 +149,14 @@ describe.each([1, 3])('with %i workers', (workers) => {
     await client.close()
   })
 
+  it("other tenants' series do not count towards a tenant's limit", async () => {
+    const client = await open(workers, withSeriesMax(1))
+    const input = (to: number) => range('sum(load)', to, { scope: [{ name: 'job', kind: '=', value: 'a' }] })
+    await show(client, input(39))
+    expect(await refresh(client, input(40))).toBe(26)
+    await client.close()
+  })
+
   it.each([
     ['sum(load)', 5],
     ['sum(load) / count(load)', 10],

@@ -30,7 +30,11 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
       )
     },
     pushdownFromMs: (query) => inner.pushdownFromMs(query),
-    leaves: (stage, query, read) => inner.leaves({ ...stage, leaves: stage.leaves.map(scopeSelector) }, query, read),
+    leaves(stage, query, read) {
+      const { leaves, changes } = stage
+      const counted = changes?.counted && { changes: { ...changes, counted: changes.counted.map(scopeSelector) } }
+      return inner.leaves({ ...stage, leaves: leaves.map(scopeSelector), ...counted }, query, read)
+    },
     series: (selection, read) => inner.series(scopeSelectors(selection), read),
     labelTexts: (name, selection, read) => inner.labelTexts(name, scopeSelectors(selection), read),
     latest: (request, read) => inner.latest(scopeSelectors(request), read),
