@@ -41,7 +41,7 @@ describe.each(shapes)('%s', (_, nodes) => {
 
     for (let i = 0; i < 6; i++) await get('v1/query?query=one', { ...alice, ...panel('4', 'CPU %') }, i)
     await get('v1/query?query=secret', { ...bearer('bank'), ...panel('5', 'x'.repeat(5000)) })
-    await get('v1/query?query=orders', { ...bearer('shop'), ...panel('6', '\xe2\x82\xac\tnow') }, 1)
+    await get('v1/query?query=orders', { ...bearer('shop'), ...panel('6', '\xe2\x82\xac\tnow%EF%BF%BD') }, 1)
     // The first fails while it is evaluated, and the second cannot be parsed
     await get('v1/query?query=topk(NaN,vector(1))', bearer('shop'))
     await get('v1/query?query=(', bearer('shop'))
@@ -68,7 +68,7 @@ describe.each(shapes)('%s', (_, nodes) => {
     const queries = await costs('query', 'shop')
     expect(rowsOf(queries, 'name', 'queries')).toEqual(['orders 1', 'topk(NaN,vector(1)) 1'])
     expect(queries.total.queries).toBe(2)
-    expect((await costs('dashboard', 'shop')).result).toMatchObject([{ panels: [{ name: '6', title: '€ now' }] }])
+    expect((await costs('dashboard', 'shop')).result).toMatchObject([{ panels: [{ name: '6', title: '€ now\ufffd' }] }])
     expect(rowsOf(await costs('caller', 'shop'), 'name')).toEqual(['shop'])
     expect(rowsOf(await costs('tenant', 'shop'), 'name')).toEqual(['shop'])
     expect(rowsOf(await costs('rule_group', 'shop'), 'name')).toEqual([])
@@ -84,7 +84,7 @@ describe.each(shapes)('%s', (_, nodes) => {
     const tool = new Process(node, [program, 'tool', 'query', 'costs', header, site.nodes[0].server])
     expect(await tool.exited, tool.log).toBe(0)
     expect(tool.log).toMatch(/^SECONDS +SHARE +QUERIES +SAMPLES +NAME\n.* 1 +0 +wall "Büro" \(grafana, tenant shop\)\n/)
-    expect(tool.log).toContain('panel 6 "€ now"')
+    expect(tool.log).toContain('panel 6 "€ now\ufffd"')
   })
 
   it('blames an expensive query, not the quick ones that wait behind it', { timeout: 120_000 }, async () => {

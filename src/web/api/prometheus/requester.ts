@@ -1,4 +1,5 @@
 // Finds who has sent a request. Caller and tenant are verified, but any client can name any dashboard.
+import { isUtf8 } from 'node:buffer'
 import { panelHeaders } from '../../../../protocols/http/usage/query-costs.ts'
 import { boundedName, tenantText, type Requester } from '../../../core/model/usage/requester.ts'
 import type { ApiRequest } from '../edge/routes.ts'
@@ -35,6 +36,6 @@ function dashboardOf({ header }: Request): Requester['dashboard'] {
 function decoded(value: string): string {
   if (!/[%\x80-\xff]/.test(value)) return value
   const unescaped = value.replace(/%([0-9A-F]{2})/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)))
-  const text = Buffer.from(unescaped, 'latin1').toString()
-  return text.includes('\ufffd') ? value : text
+  const bytes = Buffer.from(unescaped, 'latin1')
+  return isUtf8(bytes) ? bytes.toString() : value
 }
