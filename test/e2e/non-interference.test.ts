@@ -224,7 +224,7 @@ async function startServer(nodes) {
 async function allReads(startMs) {
   const parameters = new URLSearchParams({
     query: '{__name__=~".+"}', 'match[]': '{__name__=~".+"}', start: startMs / 1000, end: startMs / 1000 + 60, step: 5, label: 'instance', uid: 'a',
-    rules: '{groups: [{name: g, rules: [{alert: A, expr: load}]}]}', include_metadata: true, filter: 'alertname=~".+"', labels: '{"a":"b"}',
+    rules: '{groups: [{name: g, rules: [{alert: A, expr: load}]}]}', include_metadata: true, filter: 'alertname=~".+"', labels: '{"a":"b"}', by: 'query',
   }) // prettier-ignore
   const routes = (await allRoutes()).filter(
     (route) => route.method === 'GET' && route.forTenants && !isOfHive(route) && !route.path.endsWith('live'),
