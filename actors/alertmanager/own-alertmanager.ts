@@ -3,6 +3,7 @@
 import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
 import type { IntegrationDeliveries } from '../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
+import type { MetricFamily } from '../../src/core/base/metrics.ts'
 import { momentOf } from '../../src/core/model/moment.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
 import type { StoredAlerts } from '../../src/alerting/rules/environment.ts'
@@ -16,6 +17,8 @@ export type OwnAlertmanager = StoredAlerts &
     take: (alerts: readonly OutgoingAlert[]) => boolean
     /** The last deliveries of each integration. */
     deliveries: () => readonly IntegrationDeliveries[]
+    /** The metric that says which integrations are failing. */
+    deliveryMetrics: () => MetricFamily[]
     /** Whether a URL leads to this Alertmanager's HTTP API. Missing if it has no such API. */
     listensAt?: (url: string) => boolean
   }>
@@ -34,6 +37,7 @@ export function ownAlertmanager(
   return {
     lacksAlerts,
     deliveries: () => alertmanager.deliveries.list(),
+    deliveryMetrics: () => alertmanager.deliveries.metrics(),
     rulesStarted: (intervalMs) => peer.rulesStarted(intervalMs),
     take(alerts) {
       // An expired alert has not been confirmed by its rule for long, and may have ended. So it may extend an alert

@@ -1,5 +1,8 @@
 // Blind spots of a real server with two tenants: from its receivers to the API, the commands and a restored backup.
 // test/sim/blind-spots.test.ts tests when entries begin and end.
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { Process } from '../support/processes.ts'
@@ -34,6 +37,30 @@ async function sendOtlp({ url }: Server): Promise<void> {
   const headers = { ...bearer('bank'), 'Content-Type': 'application/json' }
   expect((await fetch(`${url}/api/v1/otlp/v1/metrics`, { method: 'POST', headers, body })).status).toBe(200)
 }
+
+it("the server's own metrics show a failing receiver, for the heartbeat", async () => {
+  const receiver = createServer((_, response) => response.writeHead(401).end())
+  await once(receiver.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`
+  const routes = { route: { receiver: 'team' }, receivers: [{ name: 'team', webhook_configs: [{ url }] }] }
+  const home = new ServerHome({ config: '', files: { 'alertmanager.yml': JSON.stringify(routes) } })
+  const server = await home.start(
+    `--alertmanager.config.file=${home.path}/alertmanager.yml`,
+    '--alertmanager.web.listen-address=127.0.0.1:0',
+    '--web.enable-admin-api',
+  )
+  onTestFinished(async () => {
+    await server.stop('SIGKILL')
+    receiver.close()
+    home.remove()
+  })
+  const failing = String.raw`promhive_alertmanager_receiver_failing\{integration="webhook\[0\]",receiver="team"\}`
+
+  expect(await server.metric(failing)).toBe(0)
+  const body = new URLSearchParams({ receiver: 'team' })
+  await fetch(`${server.url}/alertmanager/api/promhive/receivers/test`, { method: 'POST', body })
+  expect(await server.metric(failing)).toBe(1)
+})
 
 it('silent senders are listed for their tenants, dismissed, and restored', { timeout: 240_000 }, async () => {
   const files = {

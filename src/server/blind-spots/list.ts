@@ -39,6 +39,10 @@ export class BlindSpots implements BlindSpotsBackend {
       isExempt: (subject) => this.#isExempt(subject),
     })
     if (!settings.isAgent) ports.metrics.collect(() => this.metrics())
+
+    // The heartbeat of `init` reads this metric. A hive stores the server's metrics of every node, but often scrapes
+    // only the first machine's Alertmanager. Once that machine is down, the heartbeat would miss a failing receiver
+    ports.metrics.collect(() => ports.ownAlertmanager?.deliveryMetrics() ?? [])
   }
 
   metrics(): MetricFamily[] {
