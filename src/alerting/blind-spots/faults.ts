@@ -2,7 +2,7 @@
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { labelsFromObject, quote, withLabel, type Labels } from '../../core/model/labels.ts'
-import { subjectId, type BlindSpotRecords, type Subject } from './records.ts'
+import { isReported, subjectId, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
 
 export type Fault = Readonly<{ labels: Labels; report: Report }>
@@ -35,6 +35,16 @@ export function listFaults(
     records.open(subject, report)
   }
   for (const record of records.subjects(kind)) if (!ids.has(record.id) && round.mayForget(record)) records.end(record)
+}
+
+/**
+ * Ends the entry of an integration that has delivered since the entry began. Any node may do that, because deliveries
+ * are shared. `listFaults` would wait for the node that has opened the entry, which may be down.
+ */
+export function endAfterDelivery(records: BlindSpotRecords, { labels }: Fault, deliveredMs: number): void {
+  const kind = 'failing-receiver'
+  const record = records.get({ kind, id: subjectId(kind, labels) })
+  if (isReported(record) && record.sinceMs < deliveredMs) records.end(record)
 }
 
 export function unscrapedTarget({ job, instance, reason, advice, isRecordedDown }: UnscrapedTarget): Fault {

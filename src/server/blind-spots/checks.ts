@@ -11,7 +11,7 @@ import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { DeadRules } from '../../alerting/blind-spots/dead-rules.ts'
 import { EmptyJobs } from '../../alerting/blind-spots/empty-jobs.ts'
-import { failingReceiver, listFaults, unscrapedTarget } from '../../alerting/blind-spots/faults.ts'
+import { endAfterDelivery, failingReceiver, listFaults, unscrapedTarget } from '../../alerting/blind-spots/faults.ts'
 import type { BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { Round } from '../../alerting/blind-spots/round.ts'
 import { senderSeries } from '../../alerting/blind-spots/sender-series.ts'
@@ -136,12 +136,10 @@ export class BlindSpotChecks {
   #tick(): void {
     const { ports, loaded } = this.#context
     const { records, rules, scrapes } = this.#parts
-    const { clock, disk, hive, ownAlertmanager } = ports
+    const { clock, disk, hive } = ports
     const round = this.#round()
 
-    const failing = ownAlertmanager?.deliveries().filter(({ isFailing }) => isFailing) ?? []
-    const receivers = failing.map((integration) => failingReceiver(integration, ports.scopeLabel?.() ?? ''))
-    listFaults(records, 'failing-receiver', receivers, round)
+    this.#checkReceivers(round)
     listFaults(records, 'unscraped-target', hive?.membership.unscrapedTargets.map(unscrapedTarget) ?? [], round)
     this.#jobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round)
 
@@ -155,6 +153,22 @@ export class BlindSpotChecks {
     if (clock.monotonicMs() - this.#sweptMs < sweepEveryMs) return
     this.#sweptMs = clock.monotonicMs()
     records.sweep()
+  }
+
+  #checkReceivers(round: Round): void {
+    const { ownAlertmanager, scopeLabel } = this.#context.ports
+    const { records } = this.#parts
+    const integrations = ownAlertmanager?.deliveries() ?? []
+    const tenantLabel = scopeLabel?.() ?? ''
+
+    const hasEntries = records.subjects('failing-receiver').length > 0
+    for (const one of hasEntries ? integrations : []) {
+      if (one.failure === null && one.lastSuccess !== null)
+        endAfterDelivery(records, failingReceiver(one, tenantLabel), one.lastSuccess.atMs)
+    }
+
+    const faults = integrations.filter(({ isFailing }) => isFailing).map((one) => failingReceiver(one, tenantLabel))
+    listFaults(records, 'failing-receiver', faults, round)
   }
 
   #round(): Round {

@@ -2,7 +2,12 @@
 // the others.
 import { describe, expect, it } from 'vitest'
 import { EmptyJobs } from '../../../../src/alerting/blind-spots/empty-jobs.ts'
-import { listFaults, unscrapedTarget } from '../../../../src/alerting/blind-spots/faults.ts'
+import {
+  endAfterDelivery,
+  failingReceiver,
+  listFaults,
+  unscrapedTarget,
+} from '../../../../src/alerting/blind-spots/faults.ts'
 import { blindSpotMetrics, existingAlerts } from '../../../../src/alerting/blind-spots/listing.ts'
 import { BlindSpotRecords } from '../../../../src/alerting/blind-spots/records.ts'
 import { senderSeries } from '../../../../src/alerting/blind-spots/sender-series.ts'
@@ -44,6 +49,17 @@ function hiveOf(count: number) {
   }
 }
 const configOf = (main: object) => configurationOf({ '/prometheus.yml': JSON.stringify(main) }, []).loaded.config
+
+it('a later delivery ends the entry of a failing receiver, also while the node that opened it is down', () => {
+  const [first, second] = hiveOf(2).nodes
+  const fault = failingReceiver({ owner: null, receiver: 'team', integration: 'webhook[0]' }, '')
+  listFaults(first.records, 'failing-receiver', [fault], first.round())
+
+  endAfterDelivery(second.records, fault, -1)
+  expect(second.records.listed()).toHaveLength(1)
+  endAfterDelivery(second.records, fault, 1)
+  expect(second.records.listed()).toEqual([])
+})
 
 describe('a file of promhive add', () => {
   const { scrapeJobs } = configOf({
