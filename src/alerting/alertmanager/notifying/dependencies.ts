@@ -48,7 +48,7 @@ export type PipelineDependencies = Readonly<{
     | 'settled'
     | 'members'
     | 'resumedMs'
-    | 'hasAllNodes'
+    | 'incompleteMs'
     | 'isCutOff'
     | 'rejoinedMs'
     | 'isRejoining'
