@@ -1,5 +1,4 @@
 // Finds who has sent a request. Caller and tenant are verified, but any client can name any dashboard.
-import { isUtf8 } from 'node:buffer'
 import { panelHeaders } from '../../../../protocols/http/usage/query-costs.ts'
 import { boundedName, tenantText, type Requester } from '../../../core/model/usage/requester.ts'
 import type { ApiRequest } from '../edge/routes.ts'
@@ -37,5 +36,7 @@ function decoded(value: string): string {
   if (!/[%\x80-\xff]/.test(value)) return value
   const unescaped = value.replace(/%([0-9A-F]{2})/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)))
   const bytes = Buffer.from(unescaped, 'latin1')
-  return isUtf8(bytes) ? bytes.toString() : value
+  const text = bytes.toString()
+  const isUtf8 = bytes.equals(Buffer.from(text))
+  return isUtf8 ? text : value
 }
