@@ -215,8 +215,8 @@ function reportTotals(servers, rows) {
  * start, which costs more than later ones. Returns the next minute.
  */
 async function measureUnderLoad(servers, cluster, endMs) {
-  // The writes add pods, which that list would show
-  const paths = clusterQueries.filter(({ name }) => name !== 'values of pod').map((query) => pathOf(query, { endMs }))
+  // The writes add pods, which Prometheus lists whatever the range of the request
+  const paths = clusterQueries.filter(({ list }) => list !== 'label/pod/values').map((one) => pathOf(one, { endMs }))
   let minute = storedMinutes
   for (let round = 1; round <= Number(ROUNDS); round++, minute += 2) {
     const results = await measureAll(servers, paths, { clients: 8, writes: cluster.scrapes([minute, minute + 1]) })

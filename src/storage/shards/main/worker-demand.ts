@@ -1,14 +1,13 @@
 // Decides how many storage workers a node needs. Each costs memory, compiles the same code and takes part in every
 // query, so a node has one until series, waiting queries or a backlog of records call for more.
 //
-// For series and records, the number rises at once; for queries, only where that shortens the wait (worker-gain.ts). It
-// falls after an idle time, which doubles whenever a reduction turns out too early. Two needs are tracked, and the
-// larger one counts. `bursts`, such as queries or a backfill, have a short idle time. `ingestion`, for series and
-// recurring backlogs of records, has a long one.
+// For series and records, the number rises at once; for queries, after some seconds of slow ones. It falls after an
+// idle time, which doubles whenever a reduction turns out too early. Two needs are tracked, and the larger one counts.
+// `bursts`, such as queries or a backfill, have a short idle time. `ingestion`, for series and recurring backlogs of
+// records, has a long one.
 //
 // Load is measured over short windows of time (worker-load.ts). A task is a query's request or a batch of records.
-import { WorkerGain } from './worker-gain.ts'
-import type { LoadWindow } from './worker-load.ts'
+import { loadWindowMs, type LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
 export const seriesOfOneWorker = 500_000
@@ -21,6 +20,12 @@ const saturatedShare = 0.8
  * multiplies its cost, and even twenty such queries at a time stay below this limit.
  */
 const slowMs = { query: 1_000, records: 200 }
+/**
+ * How long slow queries must have kept all workers busy before workers are added. A change costs about two seconds,
+ * because queries start again and the new workers' code is cold, and in this time more workers would have saved as
+ * much. A second core saves less than several do.
+ */
+const slowQueriesMs = { twoCores: 9_000, moreCores: 4_500 }
 /** Workers that apply records for this share of a window are overloaded by these, even if queries take longer. */
 const ingestingShare = 1 / 3
 /** Workers stay while they have at least this share of the work or the series that would add them. */
@@ -66,7 +71,8 @@ export class WorkerDemand {
   reason: 'series' | 'load' | 'idle' = 'idle'
   readonly #ingestion: Need
   readonly #bursts: Need
-  readonly #gain = new WorkerGain(idleMs.bursts.max)
+  /** The times of the recent windows that count towards `slowQueriesMs`. */
+  #slowWindowsMs: number[] = []
   /** The number of windows so far in which records had a backlog. */
   #backlogs = 0
   /** The time of the first backlog after the ignored ones, or after a long time without any; Infinity until then. */
@@ -117,11 +123,24 @@ export class WorkerDemand {
     if (isOverloaded && hasIdleCore) {
       // Records need no merging, so more workers always apply them sooner. That also helps the queries between them
       const isIngesting = isBacklog || applying >= workers * ingestingShare
-      const pays = isIngesting || this.#gain.note({ workers, usedCores: cores, cores: limits.cores }, most, nowMs)
-      if (pays && cause.raise(most, nowMs)) this.reason = 'load'
+      const needsMore = isIngesting || this.#countSlowQueries(window, limits, nowMs)
+      if (needsMore && cause.raise(most, nowMs)) this.reason = 'load'
     }
     for (const need of [this.#ingestion, this.#bursts])
       need.keep(isOverloaded ? workers : workersForLoad(running, limits), nowMs)
+  }
+
+  /** Counts a window of slow queries. Returns true, and starts counting anew, once they call for more workers. */
+  #countSlowQueries({ queries }: LoadWindow, { cores }: WorkerLimits, nowMs: number): boolean {
+    // On two cores, a second worker adds as much to the CPU time of a single query as it takes from its wait
+    if (cores <= 2 && queries < 2) return false
+
+    // Added workers would not be kept between queries that are further apart
+    this.#slowWindowsMs = [...this.#slowWindowsMs.filter((atMs) => nowMs - atMs <= idleMs.bursts.max), nowMs]
+    const neededMs = cores <= 2 ? slowQueriesMs.twoCores : slowQueriesMs.moreCores
+    if (this.#slowWindowsMs.length * loadWindowMs < neededMs) return false
+    this.#slowWindowsMs = []
+    return true
   }
 
   /** Must be called regularly, because it also reduces `wanted`. */

@@ -10,7 +10,7 @@ import {
 import { loadWindowMs, WorkerLoad } from '../../../../src/storage/shards/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
-const heavyQuery = { busy: 1, cores: 1.1, applying: 0, slowestMs: { query: 1_500, records: 0 } }
+const heavyQuery = { busy: 1, cores: 1.1, applying: 0, queries: 1, slowestMs: { query: 1_500, records: 0 } }
 const backlog = { ...heavyQuery, applying: 1, slowestMs: { query: 0, records: 250 } }
 
 function warmDemand() {
@@ -90,10 +90,13 @@ function secondsUntilAdded(window, { cores, workers = 1, everyMs = loadWindowMs 
 const usualQueries = { ...heavyQuery, cores: 1.2 }
 it.each([
   ['slow queries on 8 cores', usualQueries, { cores: 8 }, 4.5],
-  ['slow queries on 4 cores', usualQueries, { cores: 4 }, 6],
+  ['slow queries on 4 cores', usualQueries, { cores: 4 }, 4.5],
+  ['slow queries on 3 cores', usualQueries, { cores: 3 }, 4.5],
   ['slow queries on 2 cores', usualQueries, { cores: 2 }, Infinity],
-  ['slow queries that leave one of 2 cores idle', { ...heavyQuery, cores: 1 }, { cores: 2 }, 67.5],
-  ['slow queries that keep 4 workers busy on 8 cores', { ...heavyQuery, busy: 4, cores: 4.5 }, { cores: 8, workers: 4 }, 9],
+  ['slow queries that leave one of 2 cores idle', { ...heavyQuery, cores: 1 }, { cores: 2 }, Infinity],
+  ['two slow queries at once on 2 cores', { ...usualQueries, queries: 2 }, { cores: 2 }, 9],
+  ['two slow queries that already use both cores', { ...usualQueries, queries: 2, cores: 1.5 }, { cores: 2 }, Infinity],
+  ['slow queries that keep 4 workers busy on 8 cores', { ...heavyQuery, busy: 4, cores: 4.5 }, { cores: 8, workers: 4 }, 4.5],
   ['a query of two seconds every minute', usualQueries, { cores: 8, everyMs: 60_000 }, 180],
   ['a query of two seconds every ten minutes', usualQueries, { cores: 8, everyMs: 600_000 }, Infinity],
   ['a backlog on 2 cores', backlog, { cores: 2 }, 1.5],
@@ -205,7 +208,7 @@ it('the load counts each busy worker once, and a task that is still running', as
   for (const end of endShort) end()
   await clock.advance(loadWindowMs / 2)
   expect(windows).toEqual([
-    { busy: 1.5, cores: 2, applying: 0.25, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } },
+    { busy: 1.5, cores: 2, applying: 0.25, queries: 1, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } },
   ])
   endLong()
   expect(await clock.step(), 'a timer is left').toBe(false)
