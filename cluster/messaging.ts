@@ -1,11 +1,14 @@
 // Sends and receives the messages that protocols/bus/subjects.ts declares. Only this file calls the untyped methods of
 // a Bus, and gives the bodies their types (test/tidy/messages.test.ts). Bodies are not validated, because only nodes of
 // the hive publish on these subjects.
+//
+// A `RequestSubject<Q, A>` takes a request of type Q and gives one response of type A. A `StreamSubject` responds with
+// several pieces, and a `Topic` has no response.
 import type { RequestSubject, StreamSubject, Topic } from '../protocols/bus/subject.ts'
 import type { Bus, BusReply } from './ports.ts'
 
 type Unsubscribe = () => void
-/** Well below the largest message of NATS. */
+/** The size of a piece, which is well below the largest message of NATS. */
 const pieceBytes = 64 << 10
 
 export function publish<Message>(bus: Bus, topic: Topic<Message>, message: NoInfer<Message>): void {

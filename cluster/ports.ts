@@ -47,8 +47,9 @@ export interface BusReply {
 /** An append-only log per shard. Offsets grow by one per record and start at 1 in a new log. */
 export interface Log {
   /**
-   * Resolves when the record is durable. A publisher may have only one append per shard in flight. `sequence` lets
-   * readers drop the duplicate that a retry after `ambiguous` may cause.
+   * Resolves when the record is durable. A publisher may have only one append per shard in flight. A publisher is a
+   * writer, and `sequence` its own count of its records, which lets readers drop the duplicate that a retry after
+   * `ambiguous` may cause.
    */
   append(
     shard: ShardId,
@@ -116,7 +117,10 @@ export interface SharedLog extends Log {
   leaderOf(shard: ShardId, waitsForSync?: boolean): Promise<string | null>
   /** Asks the leader of a shard's log to hand over to another server. Throws UNAVAILABLE. */
   stepDown(shard: ShardId): Promise<void>
-  /** Connects to another server if this node uses the named one, and has a choice. Missing without connections. */
+  /**
+   * Connects to another server if this node uses the named one, and has a choice. Missing in adapters that have no real
+   * connection.
+   */
   leaveServer?(name: string): void
   /**
    * Declares that a shard's log has been created and begins at `first` or later. If it goes missing, only `restart`

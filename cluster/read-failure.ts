@@ -1,5 +1,8 @@
 // Carries a LogReadFailure in an error: Log adapters throw it from `read`, and readers extract the failure with
 // `readFailureOf`.
+//
+// A read fails if its records were trimmed (`truncated`), if the log has lost its newest records (`regressed`), or if a
+// record is damaged (`corrupt`).
 import { PromhiveError, type ErrorCode } from '../src/core/base/errors.ts'
 import type { LogReadFailure } from './ports.ts'
 

@@ -1,6 +1,6 @@
 // Tracks the first and last offset of each shard's shared log, as far as one node knows them. It also detects that NATS
 // has lost records: an append then gets an offset that was already used. Readers past that offset would miss the new
-// record, so the append counts as `ambiguous` until the log is restarted.
+// record, so the append counts as `ambiguous`, which makes its writer retry, until the log is restarted.
 import type { AppendOutcome } from './ports.ts'
 import type { Offset, ShardId } from '../src/core/model/ids.ts'
 
@@ -97,6 +97,7 @@ export class SharedEnds {
     return reported
   }
 
+  /** Notes that the records before `first` were dropped. */
   noteTrim(shard: ShardId, first: Offset): void {
     const known = this.#known(shard)
     known.first = first

@@ -8,7 +8,8 @@
 //
 // Each configuration that users have saved runs beside the configuration file, with its own routing tree and pipeline.
 // Merging the configurations would need less code, but then tenants would share templates and credentials, and each
-// save would interrupt the retries of all tenants.
+// save would interrupt the retries of all tenants. The owner of a configuration is null for the file, and otherwise the
+// tenant that has saved it ('' for none).
 import { compareGroups, Dispatcher } from '../route/dispatcher.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { TestResult } from '../../protocols/http/deliveries.ts'
@@ -112,7 +113,10 @@ export type AlertmanagerDependencies = Readonly<{
   }>
 }>
 
-/** The parts that are replaced with each configuration. */
+/**
+ * The parts that are replaced with each configuration. To stop them, `pipeline.leave()` ends waits and retries, and
+ * `pipeline.cut()` also aborts running requests.
+ */
 type Running = Readonly<{
   config: AlertmanagerConfig
   routeLabels: OpenedReceivers['routeLabels']
@@ -125,6 +129,7 @@ type Running = Readonly<{
 
 /** The progress of one request with alerts. */
 class PostRequest {
+  /** The stored alerts that must be routed, including mere repetitions. */
   readonly stored: Alert[] = []
   /** The alerts of which this request has stored a new version. */
   readonly changed: Alert[] = []
@@ -152,6 +157,7 @@ export class Alertmanager {
   readonly startedMs: number
   readonly #startedMonotonicMs: number
   readonly #deps: AlertmanagerDependencies
+  /** Detects steps (jumps) of the wall clock. */
   readonly #steps: ClockSteps
   readonly #pipelineClock: Clock
   readonly #metrics: AlertmanagerMetrics
@@ -258,11 +264,13 @@ export class Alertmanager {
     const before = this.#running.get(owner)
     if (before === undefined) return
     this.#running.delete(owner)
+    // The owner no longer has receivers
     this.deliveries.configure(owner, new Map())
     before.pipeline.leave()
     this.#retire(before)
   }
 
+  /** Restarts all configurations if the label that names an alert's tenant has changed. */
   #followTenancy(): void {
     const tenancy = this.#deps.tenancy?.() ?? noTenancy
     if (tenancy.label === this.#tenancy.label) return
@@ -280,6 +288,7 @@ export class Alertmanager {
     }
   }
 
+  /** Starts a configuration, which takes over the alerts and groups of the owner's previous one. */
   #run(config: AlertmanagerConfig, owner: ConfigOwner): void {
     const { clock, random, runtime, log, peer, sends, notificationMetrics, events } = this.#deps
     const { externalUrl, mutedInLog = false, sendsSilencedResolved = false, peerTimeoutMs, startDelayMs } = this.options
@@ -331,6 +340,7 @@ export class Alertmanager {
     const alerts = this.retained(before?.dispatcher.all() ?? [])
     for (const alert of alerts) inhibitor.add(alert)
     before?.pipeline.leave()
+    // The earliest time of a notification
     const startMs = this.#startedMonotonicMs + startDelayMs
     const dispatcher = new Dispatcher(
       tree,
@@ -361,6 +371,7 @@ export class Alertmanager {
     return [...alerts.values()]
   }
 
+  /** Lets running notifications finish for up to `sendingMsMax`, then aborts the rest and closes the receivers. */
   #retire({ dispatcher, pipeline, receivers }: Running): void {
     const gone = (async () => {
       await dispatcher.stop(sendingMsMax)
@@ -437,6 +448,7 @@ export class Alertmanager {
   #accept(posted: PostedAlert, request: PostRequest): void {
     const { problems, overflow, superseded } = request
     const { logger, events, durability } = this.#deps
+    // The `resolve_timeout` in a tenant's saved configuration takes precedence over that of the file
     const own = this.#running.get(this.#tenantOf(posted.labels))?.config.saved
     const resolveTimeoutMs = own?.resolveTimeoutMs ?? this.config.resolveTimeoutMs
     const nowMs = this.nowMs()
@@ -454,6 +466,7 @@ export class Alertmanager {
     }
     if (superseded.has(alert.identity.key)) return
     const before = this.store.get(alert.identity)
+    // Durable alerts get a version, which orders their updates across nodes. Null means that this update is outdated
     const update = durability === undefined ? alert : nextVersion(before, alert)
     if (update === null) return
     const stored = this.store.put(update, nowMs)
@@ -481,7 +494,7 @@ export class Alertmanager {
     const startedMs = clock.monotonicMs()
     const current = stored.filter(({ identity }) => !superseded.has(identity.key))
     const byOwner = Map.groupBy(current, ({ identity }): ConfigOwner => this.#tenantOf(identity.labels))
-    // Configurations without a tenant get all alerts.
+    // The file (null) and the configuration saved without a tenant ('') get all alerts.
     byOwner.set(null, current).set('', current)
     for (const [owner, alerts] of byOwner) for (const alert of alerts) this.#running.get(owner)?.inhibitor.add(alert)
     for (const [owner, alerts] of byOwner) this.#running.get(owner)?.dispatcher.add(alerts)

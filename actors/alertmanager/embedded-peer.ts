@@ -25,8 +25,9 @@ import type { Random } from '../../src/core/ports/random.ts'
 import type { Notices } from '../../src/alerting/alertmanager/storage-problems.ts'
 
 export type EmbeddedPeerDependencies = Readonly<{
-  /** The peer in Alertmanager's own protocol, or `lonePeer`. */
+  /** The peer in Alertmanager's own protocol, or `lonePeer` if there is no gossip cluster. */
   gossip: Peer
+  /** Null outside of a hive. */
   hive: GossipHive | null
   /**
    * Whether alerts that were notified before this start may be missing from the disk. Notifications then wait until the
@@ -76,12 +77,16 @@ export class EmbeddedPeer implements Peer {
   #polledMs: number
   /** The last poll on the monotonic clock. */
   #polledMonotonicMs: number
+  /** From when `settleMsMax` counts, on the monotonic clock. */
   #settlingSinceMs: number
   /** The earliest end of settling, on the monotonic clock. With `lacksAlerts`, Infinity until the rules start. */
   #notBeforeMs: number
   /** Notifications wait for this promise. Null once the peer has settled. */
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
-  /** Notifications are held after each partition (cluster/shared-state/rejoin.ts). This is the last hold that ended. */
+  /**
+   * After each partition, notifications wait for the other nodes' silences: a hold (cluster/shared-state/rejoin.ts).
+   * This is the last hold that ended.
+   */
   #endedHold: NotificationHold | null = null
   /** The hold for which settling has last restarted. */
   #seenHold: NotificationHold | null = null
@@ -155,14 +160,17 @@ export class EmbeddedPeer implements Peer {
     return this.#deps.hive?.rejoin?.lastHold ?? null
   }
 
+  /** Whether this node is partitioned from the hive. */
   get isCutOff(): boolean {
     return this.#deps.hive?.rejoin?.isCutOff === true
   }
 
+  /** When the last partition ended, on the monotonic clock; undefined if there was none. */
   get rejoinedMs(): number | undefined {
     return this.#lastHold?.startMs
   }
 
+  /** Whether the hold after the last partition still lasts. */
   get isRejoining(): boolean {
     return this.#lastHold !== this.#endedHold
   }
@@ -289,6 +297,7 @@ export class EmbeddedPeer implements Peer {
     return [...(this.#hive?.addresses('down') ?? []), ...this.#deps.gossip.missing()]
   }
 
+  /** The number of peers that notify before this one. */
   position(): number {
     return this.members().filter(({ name }) => compareText(name, this.name) < 0).length
   }

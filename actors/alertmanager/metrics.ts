@@ -42,6 +42,7 @@ export class AlertmanagerMetrics {
   readonly #integrations
   readonly #inhibitionRules
   readonly #processing
+  /** Counts the alerts passed to the dispatcher and to the inhibitor. Both get every alert. */
   readonly #handedOver
 
   constructor(metrics: MetricsRegistry, options: MetricsOptions) {

@@ -53,6 +53,7 @@ export function ownAlertmanager(
       for (const problem of problems) logger.warn({ err: problem }, 'An alert is rejected')
       return problems.length === 0
     },
+    // An alert's `origin` has what its rule needs to restore it. All alerts that `ofRule` returns have one
     firing: (rule) =>
       alertmanager.store
         .ofRule(rule)

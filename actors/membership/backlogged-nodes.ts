@@ -1,7 +1,7 @@
-// Tracks the backlogged nodes of a hive. A node spools its records on its own disk while it cannot reach NATS. After a
-// long partition, its new samples queue behind a spool that no current replica has, so no rule can read them yet
-// (src/replication/spooling/backlog-check.ts detects this). An outage of that node's targets would page nobody, so it
-// leaves its work to the others (offered-jobs.ts).
+// Tracks the backlogged nodes of a hive: those whose new samples wait behind many older ones. A node spools its records
+// on its own disk while it cannot reach NATS. After a long partition, its new samples queue behind a spool that no
+// current replica has, so no rule can read them yet (src/replication/spooling/backlog-check.ts detects this). An outage
+// of that node's targets would page nobody, so it leaves its work to the others (offered-jobs.ts).
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -20,6 +20,7 @@ export class BackloggedNodes {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #nodes = new Set<NodeId>()
+  /** When `confirmOwn` was last called, on the monotonic clock. */
   #confirmedMs = -Infinity
 
   constructor(node: LocalNode, clock: Clock, logger: Logger) {
@@ -28,7 +29,10 @@ export class BackloggedNodes {
     this.#logger = logger
   }
 
-  /** False while this node is partitioned, because it cannot know who does the work then. */
+  /**
+   * Whether a node is backlogged. Always false while this node is cut off from NATS (partitioned), because it cannot
+   * know who does the work then.
+   */
   has(node: NodeId): boolean {
     return this.#nodes.has(node) && !this.#node.isPartitioned
   }

@@ -4,6 +4,8 @@
 //
 // The other clocks are stored relative to this node's monotonic clock, so a jump of this node's wall clock is noticed
 // at once, before any sample gets a wrong timestamp.
+//
+// A clock is in doubt while it is wrong, and afterwards until another node's clock agrees with it or a day has passed.
 import { largest } from '../../src/core/base/extremes.ts'
 import { printDuration } from '../../src/core/model/duration.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -113,6 +115,7 @@ export class ClockCheck {
     return [...this.#peerClocks.values()].filter(({ heardMs }) => nowMs - heardMs <= unresponsiveMs)
   }
 
+  /** Whether a clock is within the tolerance of this node's. It may seem to lag by another `#delayMs`. */
   readonly #agrees = ({ offsetMs }: PeerClock): boolean => {
     const skewMs = offsetMs - this.#ownOffsetMs
     return skewMs <= toleranceMs && skewMs >= -toleranceMs - this.#delayMs
@@ -166,6 +169,7 @@ export class ClockCheck {
   }
 }
 
+/** The longest time for which any of the clocks has neither jumped nor been in doubt. */
 function longestTrustedMs(clocks: readonly PeerClock[]): number {
   return largest(clocks.map(({ reading }) => reading.trustedMs))
 }

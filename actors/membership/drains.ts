@@ -1,5 +1,8 @@
 // Computes the changes to the table by which an operator drains nodes or makes a drained node a member again. A result
 // of null means that there is nothing to change. Also validates requests that assign loopback targets to a node.
+//
+// A drained node goes from the state `member` to `draining`, in which others take over its replicas and work, and then
+// to `left`. A loopback target, such as localhost:9100, is a different program on each machine.
 import { isNamedAfter } from '../../cluster/placement/local-targets.ts'
 import { nodeLabelName } from '../../cluster/placement/work-item.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
@@ -27,6 +30,7 @@ export function withDraining(table: ClusterTable, numbers: readonly NodeId[]): C
 export function withRestored(table: ClusterTable, number: NodeId): Change | null {
   const node = find(table, number)
   if (node.state === 'member') return null
+  // A node that has left no longer counts against the limit of members, so the hive may have become full
   if (hasLeft(node)) checkRoom(table, node.name, 'BAD_REQUEST')
   return withState(table, [node], 'member')
 }
@@ -39,6 +43,7 @@ export function checkAssignment(table: ClusterTable, number: NodeId, instances: 
 
   if (state !== 'member') throw refusal('it is drained. Choose a member')
   if (instances.length === 0 || instances.includes('')) throw refusal('give the label instance of each target')
+  // An instance that is named after a node already belongs to that node's machine
   const named = instances.find((instance) => table.nodes.some((node) => isNamedAfter({ instance }, node)))
   if (named !== undefined)
     throw refusal(`the instance ${named} names its node. Give the target the label ${nodeLabelName} instead`)

@@ -1,11 +1,13 @@
 // Tracks the nodes that can store no samples, because NATS accepts no records and their own disk has no room for the
 // spool. Both happen at once when a node shares its disk with the only NATS server. The table cannot change then, so
 // each node by itself leaves the full nodes out when it decides who scrapes targets and evaluates rules.
+//
+// The spool is the log on a node's own disk for the records that NATS has not accepted.
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 
-/** Room for the largest record, and for the announcements of its series. */
+/** Room for the largest record, and for the labels of its series. */
 const freeBytesMin = 2 << 20
 /** Whatever has filled a disk often takes the space that is freed, so work returns only when the room has lasted. */
 const recoveryMs = 30_000
@@ -15,6 +17,7 @@ export class FullNodes {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #nodes = new Set<NodeId>()
+  /** When this node's disk last had less than `freeBytesMin`, on the monotonic clock. */
   #lastFullMs = -Infinity
 
   constructor(own: NodeId, clock: Clock, logger: Logger) {

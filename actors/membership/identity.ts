@@ -1,8 +1,10 @@
-// Stores a node's permanent identity, so that it rejoins its hive as the same member after a restart. The file has the
-// hive's random id, the hive's name and the node's number.
+// Stores a node's permanent identity, so that it rejoins its hive as the same member after a restart. member.json has
+// the hive's random id (`hive`), the hive's name (`called`) and the node's number.
 //
 //   ‹data›/promhive/member.json   {hive, called, number}
 //   ‹data›/promhive/epoch         the highest epoch of this node that is known here
+//
+// The epoch numbers the runs of a node's process: each start chooses a higher one.
 import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { count, object, text } from '../../src/core/base/shape.ts'

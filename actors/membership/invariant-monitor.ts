@@ -8,7 +8,7 @@ import { messageOf } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 
-/** A faulty step is usually repeated every second. */
+/** How often the same failure is logged. A faulty step is usually repeated every second. */
 const logEveryMs = 60_000
 /** The status warns for as long as the alert `PromhiveInvariantFailed` fires. */
 const warnForMs = 15 * 60_000

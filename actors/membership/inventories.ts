@@ -2,8 +2,9 @@
 // rule groups that they have. While all have the same configuration, only target-comparison.ts asks for them.
 //
 // An inventory travels as a listing: for each target or rule group, the hash of its name and then the hash of its key
-// (cluster/placement/work-item.ts). A request has the checksum of the listing that the requester already has. If that
-// listing is still current, the response is null.
+// (cluster/placement/work-item.ts). The name identifies it across configurations, and the key also covers a target's
+// labels. A request has the checksum of the listing that the requester already has. If that listing is still current,
+// the response is null.
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { crc32c } from '../../src/core/base/crc32c.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
@@ -15,7 +16,7 @@ import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { inventoryOfOlder } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
-/** `checksum` is that of the listing; null for a node that sends no listings. */
+/** `checksum` is that of the listing; null for a node of release 0.1, which sends no listings. */
 type CachedInventory = Readonly<{ checksum: number | null; inventory: Inventory }>
 
 export class Inventories {
@@ -105,6 +106,7 @@ function cachedInventoryOf(listing: InventoryListing): CachedInventory {
   return { checksum: listing.checksum, inventory: inventoryOf(listing) }
 }
 
+/** Decodes a listing. One name has several keys if targets of a job share a URL. */
 export function inventoryOf({ hashes }: InventoryListing): Inventory {
   const keysByName = new Map<number, number[]>()
   for (let i = 0; i < hashes.length; i += 2) {

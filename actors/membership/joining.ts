@@ -1,6 +1,9 @@
 // Makes a node a member at startup. It reads the hive's table from NATS, founds the hive by writing a first table if
 // there is none, and then adds or updates its own entry. A returning member does not wait for NATS: it can start from
 // the table on its disk.
+//
+// A node's identity is the file on its disk that names its hive and its number. The founder is the first node of a
+// hive.
 import { targetOwnersFile } from '../../protocols/http/backup-responses.ts'
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
@@ -27,6 +30,7 @@ export type MembershipOptions = Readonly<{
   directory: string
   /** Name of the hive on its NATS servers. */
   hive: string
+  /** This node's name. */
   name: string
   /** Null if it could not be determined. The node then keeps its zone, because a change would move replicas. */
   zone: string | null
@@ -160,6 +164,7 @@ async function foundHive(
       'Cannot read the machines of the restored targets on loopback: repeat `promhive cluster assign` for them',
     )
 
+  // `awaitedOwners` lists the nodes of the backup, each of which gets its loopback targets back when it joins
   const first = {
     ...firstTable(options, deps),
     awaitedOwners: restored?.nodes,
@@ -211,6 +216,7 @@ function checkOtherHive(
   tableInNats: ClusterTable | null,
 ): void {
   const { directory } = options
+  // `foreign` is the table in NATS if that belongs to another hive, and otherwise null
   const other = localTable.foreign ?? tableInNats
   if (other === null || other.hive === identity.hive) return
 
@@ -225,7 +231,11 @@ function checkOtherHive(
     )
 }
 
-/** A table without nodes, whose shards and work are unassigned until `writeOwnEntry` adds the founder. */
+/**
+ * A table without nodes, whose shards and work are unassigned until `writeOwnEntry` adds the founder. Each shard has a
+ * row, with the nodes whose replicas are in sync (`ready`) or being built (`learning`). `work` has the node of each
+ * slot, or 0 for none.
+ */
 function firstTable(
   { shards, copies, workSlots = slotsDefault }: MembershipOptions,
   { random, clock }: MembershipDependencies,
@@ -293,6 +303,7 @@ async function writeOwnEntry(
       zone: options.zone ?? oldEntry?.zone ?? '',
       address,
       certificate,
+      // The newest format of records that this node can apply
       reads: newestFormat,
       headBytes: headBytesOf(options),
       state,
@@ -302,6 +313,7 @@ async function writeOwnEntry(
     if (isUnchanged) return null
 
     const entry = withFormerNames(node, oldEntry === undefined ? [] : [oldEntry.name])
+    // In a hive that was restored from a backup, the node also gets back its loopback targets
     return withRestoredTargets({ ...table, ...withEntry(table, entry) }, entry, { isFounder: table.nodes.length === 0 })
   }, joinDeadlineMs)
   return mustSetDataAside ? 'must-set-data-aside' : number

@@ -2,6 +2,8 @@
 // that choice into the table (`localInstances`), so that nodes that do not see the label choose the same machine. Such
 // nodes run a release up to 0.9, or have not loaded the label yet. Because of this record, a target also keeps its
 // machine when the label is removed.
+//
+// A record is a pair of the hash of a target's labels and the number of its node.
 import { localInstancesMax, withRecords } from '../../cluster/placement/local-records.ts'
 import { nodeNamed, type Machines } from '../../cluster/placement/local-targets.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
@@ -24,7 +26,7 @@ export class LabelRecords {
     this.#localTable = localTable
   }
 
-  /** If the write fails, the next call tries again. */
+  /** Writes the records that the labels of these targets call for. If the write fails, the next call tries again. */
   async poll(table: ClusterTable, { nodes }: Machines, targets: readonly WorkItem[]): Promise<void> {
     if (this.#isWriting) return
 
@@ -39,12 +41,13 @@ export class LabelRecords {
       if (step(table) !== null) await this.#localTable.change(step, heartbeatEveryMs)
       this.#written = new Set(wanted.map(keyOf))
     } catch {
-      // NATS is unavailable, or this process is fenced
+      // NATS is unavailable, or this process may no longer act as a member
     } finally {
       this.#isWriting = false
     }
   }
 
+  /** The change of the table that adds or replaces the wanted records; null if none is needed or fits. */
   #withWanted({ localInstances = [] }: ClusterTable, wanted: readonly LocalInstance[]): Partial<ClusterTable> | null {
     const recorded = new Map(localInstances.map(({ hash, node }) => [hash, node]))
     const room = Math.max(0, localInstancesMax - localInstances.length)

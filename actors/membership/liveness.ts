@@ -15,9 +15,13 @@ type Heard = { readonly heartbeat: Heartbeat; readonly arrivedMs: number; readon
 export class Liveness {
   readonly #clock: Clock
   readonly #own: NodeId
+  /** When this node began to track heartbeats. */
   readonly startMs: number
   readonly #heard = new Map<number, Heard>()
-  /** For each shard, when another node last claimed to be its leader. */
+  /**
+   * For each shard, when another node last claimed to be its leader. The leader acknowledges a shard's records and
+   * serves its queries.
+   */
   readonly #lastClaimedMs: number[] = []
   /** Since when this node has been partitioned; null while it is connected. */
   #partitionedSinceMs: number | null = null
@@ -38,6 +42,7 @@ export class Liveness {
   noteHeartbeat(heartbeat: Heartbeat): void {
     const nowMs = this.#clock.monotonicMs()
     this.clocks.noteHeartbeat(heartbeat)
+    // This node's own heartbeat has come back, which ends the partition
     if (heartbeat.number === this.#own && this.isPartitioned) {
       this.#listeningSinceMs = nowMs
       this.#partitionedSinceMs = null
@@ -103,7 +108,7 @@ export class Liveness {
     return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.clocks.skewMs(node)
   }
 
-  /** For how long a node has not been working, because it is unresponsive or shutting down. */
+  /** For how long a node has not been working, because it is unresponsive or shutting down. Always 0 for this node. */
   idleMs(node: NodeId): number {
     return node === this.#own ? 0 : this.sinceHeartbeatMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
   }

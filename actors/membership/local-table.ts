@@ -30,11 +30,12 @@ export type LocalTableDependencies = Readonly<{
   clock: Clock
   logger: Logger
   path: string
-  /** Whether other syncs of this node are slow. See `#adopt`. */
+  /** Whether this node's other disk syncs are slow. Changes of only leaders and work are then not saved. */
   isDiskSlow: () => boolean
   invariants: InvariantMonitor
 }>
 
+/** The file has the encoded table as text, and `check` is a checksum of that text. */
 const format: StateFormat<Readonly<{ table: string }>> = {
   shape: object({ table: text }),
   checked: ({ table }) => table,
@@ -66,7 +67,7 @@ export class LocalTable {
   #answeredMs: number
   /** When NATS first responded after its last outage. */
   #outageEndedMs = -Infinity
-  /** Why this process may no longer write the table; null until it is fenced. */
+  /** Why this process may no longer write the table; null until it is fenced, which ends its membership. */
   #fencedBecause: string | null = null
 
   /** @param isMember whether this node has been in the hive before. */
@@ -124,6 +125,7 @@ export class LocalTable {
     return () => void this.#handlers.delete(handler)
   }
 
+  /** From now on, adopts each table that is written to NATS. */
   watch(): void {
     this.#unwatch ??= this.#deps.table.watch((value) => this.#onWatchedValue(value))
   }
@@ -158,6 +160,7 @@ export class LocalTable {
    * Throws UNAVAILABLE if the outcome is unknown.
    */
   async create(table: ClusterTable): Promise<boolean> {
+    // `isOlder` compares when the two hives were founded
     const replaced = this.isMissing ? this.foreign : null
     assert(replaced === null || isOlder(table, replaced), 'a hive would replace the table of an older hive')
     assertTable(table)
@@ -317,10 +320,12 @@ function changesOnlyRoles(old: ClusterTable, table: ClusterTable): boolean {
 
 /** Describes a table, except for who leads the shards and who has the work. */
 function withoutRoles(table: ClusterTable): string {
+  // `ready` lists a shard's in-sync replicas, and its order decides the leader
   const rows = table.rows.map((row) => ({ ...row, ready: row.ready.toSorted((a, b) => a - b) }))
   return JSON.stringify({ ...table, revision: 0, work: [], rows })
 }
 
+/** Null if the file is missing or damaged. Throws if it only cannot be read now, for lack of a resource. */
 export function readSavedTable({
   disk,
   path,

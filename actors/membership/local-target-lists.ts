@@ -40,6 +40,7 @@ export class LocalTargetLists {
 
   async #of(table: ClusterTable, node: NodeFacts, instances: readonly string[]): Promise<readonly ListedLocalTarget[]> {
     const { number, name, absence } = node
+    // `absence` is why a node takes no work, such as being down. Older releases do not serve this request
     const canRespond = number !== this.#own && absence === undefined && nodeSupports(table, number, 'localTargetLists')
     // A node that cannot be asked is assumed to have this node's targets, except those that it is known to lack
     if (!canRespond)
@@ -61,6 +62,7 @@ export class LocalTargetLists {
   }
 }
 
+/** The targets with these instances that are tied to a machine. Only such targets have a `labelsHash`. */
 function listOf(targets: readonly WorkItem[], instances: readonly string[]): ListedLocalTarget[] {
   return targets.flatMap(({ job, instance = '', labelsHash, nodeLabel }) =>
     labelsHash !== undefined && instances.includes(instance)

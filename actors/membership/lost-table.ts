@@ -15,8 +15,12 @@ import type { NodeId } from '../../src/core/model/ids.ts'
 export type OtherMembers = Readonly<{
   /** The number of members whose NATS servers have the table. */
   connectedToNats: number
+  /** The members that did not respond by HTTP. */
   unresponsive: readonly NodeId[]
-  /** For each member whose NATS servers lack the table, the members whose heartbeats it receives. */
+  /**
+   * For each member whose NATS servers lack the table, the members whose heartbeats it receives. Each such group is on
+   * one NATS cluster.
+   */
   groups: readonly (readonly NodeId[])[]
 }>
 
@@ -41,6 +45,7 @@ export class LostTable {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #isNatsMoving: () => boolean
+  /** Counts the polls while NATS has the table. Only every few of them read it. */
   #pollsWithTable = 0
   #isPolling = false
   #hasWarned = false
@@ -136,10 +141,12 @@ export class LostTable {
     // Another node may have restored the table meanwhile.
     if (!localTable.isMissing) return
 
-    // Of two hives with the same name, only the older one may replace the other's table.
+    // `foreign` is the table in NATS if it is that of another hive with the same name. Only the older hive may replace
+    // the other's table.
     const table = localTable.table!
     if (localTable.foreign !== null && !isOlder(table, localTable.foreign)) return
 
+    // The revision leaps ahead, so that the restored table wins over any later change to the old one
     if (!(await localTable.create({ ...table, revision: table.revision + revisionsAhead }))) return
 
     if (this.#isNatsMoving())

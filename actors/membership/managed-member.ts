@@ -1,5 +1,8 @@
 // Presents a node's membership to the protocol by which a hive runs its own NATS servers (cluster/generations/).
 // cluster/generations/ports.ts documents each method of `StoredMember` and `HiveMember`.
+//
+// A stored member is what a node knows from its disk before it has joined. A hive member is the running node. A forced
+// drain removes dead nodes without waiting for NATS.
 import type { HiveMember, StoredMember } from '../../cluster/generations/ports.ts'
 import { usedBytes } from '../../cluster/placement/disk-space.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
@@ -47,13 +50,16 @@ export function hiveMember({ membership, storage, isHiveSettled }: MemberParts):
     refreshTable: () => membership.refresh(),
     learnTable: (table) => membership.learn(table),
 
+    // `fence` is set once this process must stop acting as a member
     isActive: () => storage.isOpen && membership.fence === null,
     isPlanner: () => isPlanner(membership),
     isPartitioned: () => membership.isPartitioned,
+    // A node is apart while it is partitioned, or JetStream does not respond
     hasWorkingNats: () => !membership.isApart,
     // `here` lists members only while NATS lacks the table
     awaitsTable: () => membership.here !== undefined,
     isHiveSettled,
+    // `plannedRows` returns the same array if no replica needs to move
     plansReplicaMoves: (table) => plannedRows(membership, table) !== table.rows,
     isAlive: (node) => membership.isAlive(node),
     configurationOf: (node) => membership.configurationOf(node),
@@ -63,6 +69,7 @@ export function hiveMember({ membership, storage, isHiveSettled }: MemberParts):
     },
 
     saveRecords: () => storage.saveRecords(),
+    // `nats` is the table's list of the nodes that run NATS servers
     announce: (plan) =>
       membership.changeServers((table) => {
         const nats = plan(table)

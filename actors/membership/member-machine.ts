@@ -17,6 +17,7 @@ export type Fence = 'superseded' | 'displaced'
 /** The events `member`, `draining` and `left` say how the table lists the node. */
 export type MemberEvent = Readonly<{ type: 'admitted' | NodeState | Fence }>
 
+/** The transitions that all states share until the process is fenced: each event leads to the state of its name. */
 const fences = { superseded: 'superseded', displaced: 'displaced' } as const
 
 export const memberMachine = setup({ types: { events: {} as MemberEvent } }).createMachine({
@@ -40,8 +41,8 @@ export const memberMachine = setup({ types: { events: {} as MemberEvent } }).cre
 })
 
 /**
- * Whether a node has a replica or work. Only admitted nodes assign replicas and work, so a node that has some is an
- * established member.
+ * Whether a node has work, or a replica that is in sync (`ready`), being built (`learning`) or incomplete (`partial`).
+ * Only admitted nodes assign replicas and work, so a node that has some is an established member.
  */
 export function isEstablished({ rows, work }: ClusterTable, node: NodeId): boolean {
   return (
@@ -53,6 +54,7 @@ export function isEstablished({ rows, work }: ClusterTable, node: NodeId): boole
 /**
  * Whether a node is admitted without a heartbeat of an established member: it is established itself, or all established
  * members are lost and drained. By draining a lost node, an operator declares that it will not come back.
+ * @param isLost whether a node has sent no heartbeat for a minute.
  */
 export function needsNoAdmission(table: ClusterTable, node: NodeId, isLost: (node: NodeId) => boolean): boolean {
   return (

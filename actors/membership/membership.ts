@@ -3,6 +3,10 @@
 //
 // The table lists the members, each shard's replicas (`ready` are the in-sync ones), and who does which work. An item
 // of work is a target or a rule group.
+//
+// A learner is a node that is building a replica. A partial replica has only the records that are still in the log, and
+// serves them while all in-sync replicas are down. A local target, such as localhost:9100, is a different program on
+// each machine. Each run of a node's process is an incarnation, whose number, the epoch, grows with each start.
 import type { ClusterTable, TableRow, StatedRules } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
@@ -28,6 +32,7 @@ export type ScrapeDuty = 'scrape' | 'record-down' | 'skip'
 
 /** Says which targets and rule groups this node is responsible for. */
 export interface WorkShare {
+  /** Whether this node should scrape or evaluate the item now. */
   isOwn(item: WorkItem): boolean
   /** Why an item has its owner, in words; undefined if the table simply assigns it. */
   ownerReason?(item: WorkItem): string | undefined
@@ -121,7 +126,10 @@ export function nodesWithFiles(membership: Pick<Membership, 'table' | 'diskOf'>,
   return members.filter((node) => listsShard(membership.diskOf(node), shard))
 }
 
-/** The table's rows after the next step of replica planning, by what this node knows about the others. */
+/**
+ * The table's rows after the next step of replica planning, by what this node knows about the others.
+ * @param isStarting whether a node is still opening its storage, so that its replicas on disk are unknown.
+ */
 export function plannedRows(
   membership: Membership,
   table = membership.table,
@@ -176,7 +184,8 @@ export interface Membership {
   /** Set once this process must stop acting as a member, with the reason in words. `onChange` reports it. */
   readonly fence: Readonly<{ kind: Fence; why: string }> | null
   /**
-   * Makes this process the newest incarnation of its node, which fences all others. Returns its epoch.
+   * Makes this process the newest incarnation of its node, which makes all others stop acting as members (fences them).
+   * Returns its epoch.
    * @param newest the highest epoch that the local replicas have seen.
    * @param hasEnded whether the last process on this data directory ended cleanly.
    */
@@ -238,8 +247,8 @@ export interface Membership {
    */
   changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
   /**
-   * Bars releases that cannot read dense blocks from the hive. Does nothing while a member runs such a release. Throws
-   * UNAVAILABLE.
+   * Bars releases that cannot read dense blocks, the more compact block format, from the hive. Does nothing while a
+   * member runs such a release. Throws UNAVAILABLE.
    */
   requireDenseFormat(): Promise<void>
   /**
@@ -268,7 +277,10 @@ export interface Membership {
   refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through NATS; otherwise undefined. */
   readonly here?: readonly NodeId[] | undefined
-  /** By shard: the log that the last planned move of NATS has left behind (retired-logs.ts); undefined without one. */
+  /**
+   * By shard: the first offset of the log that the last planned move of NATS has left behind (retired-logs.ts);
+   * undefined if this process has seen no such move.
+   */
   readonly retiredLogs?: readonly Offset[] | undefined
   /**
    * Marks this node as a learner again, because its replica lacks records that the log no longer has and must be

@@ -4,6 +4,10 @@
 // membership.ts documents the public members, and member-machine.ts the life cycle. Each run of a node's process is an
 // incarnation, whose epoch grows with each start. A process is fenced, and no longer acts as a member, once it learns
 // of a newer incarnation or of an older hive of the same name.
+//
+// A node is partitioned while its own heartbeats do not come back, or its NATS servers lack the table. It is admitted,
+// and takes writes, once a member with replicas or work knows of it. Targets and rule groups are hashed into slots,
+// which the table assigns to nodes.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { smallest } from '../../src/core/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/core/ports/clock.ts'
@@ -55,6 +59,7 @@ import { withDemoted, withPartialDropped, withPromoted } from './replica-changes
 import { beforeStorageOpens, type StorageFacts } from './storage-facts.ts'
 import { InvariantMonitor } from './invariant-monitor.ts'
 
+/** How long a change of the table is retried while NATS is unavailable. */
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3 * heartbeatEveryMs
@@ -99,6 +104,7 @@ export class NodeMembership implements Membership {
   readonly #planner: Planner
   /** Restores the table if NATS has lost it. */
   readonly #lostTable: LostTable
+  /** Remembers the logs that a planned move of NATS has left behind. */
   readonly #retiredLogs: RetiredLogs
   /** Detects dead nodes by HTTP during a NATS outage, when there are no heartbeats. */
   readonly #unreachedNodes: UnreachedNodes
@@ -226,6 +232,7 @@ export class NodeMembership implements Membership {
     return this.#incarnation.previousEpoch
   }
 
+  /** The epoch of a node's newest incarnation; 0 if the table has none. */
   #epochInTable(node: NodeId): number {
     return nodeOf(this.table, node)?.incarnation?.epoch ?? 0
   }
@@ -260,6 +267,7 @@ export class NodeMembership implements Membership {
     if (this.fence?.kind === 'superseded')
       this.fence = { kind: 'superseded', why: this.#incarnation.whySuperseded(nodeOf(table, number)) }
 
+    // `foreign` is the table of another hive of the same name, if NATS has it in place of this hive's
     const { foreign } = this.#localTable
     if (foreign !== null && isOlder(foreign, table))
       this.#becomeFenced('displaced', 'an older hive of the same name has returned, and this node joins it')
@@ -325,6 +333,7 @@ export class NodeMembership implements Membership {
     return this.#assigner.unscrapedTargets
   }
 
+  /** Why a node's new samples do not reach the hive's rules; undefined if they do, or if that is unknown. */
   idleReasonOf(node: ClusterNode): IdleReason | undefined {
     return this.#assigner.nodes.idleReasonOf(node)
   }
@@ -397,7 +406,7 @@ export class NodeMembership implements Membership {
     return this.#localTable.change(withDenseFormat, heartbeatEveryMs)
   }
 
-  /** Records the next generation of managed NATS servers. @param step returns null if no change is necessary. */
+  /** Records which nodes run the hive's own NATS servers next. @param step returns null if no change is necessary. */
   changeServers(step: (table: ClusterTable) => Pick<ClusterTable, 'nats'> | null): Promise<void> {
     return this.#localTable.change(step, heartbeatEveryMs)
   }
@@ -470,6 +479,7 @@ export class NodeMembership implements Membership {
    */
   async assign(node: NodeId, instances: readonly string[]): Promise<readonly AssignedTarget[]> {
     checkAssignment(this.table, node, instances)
+    // Asks the members for their targets first, because the callback below cannot wait
     const planOn = await this.#assigner.prepareAssignment(node, instances)
 
     let assigned: readonly AssignedTarget[] = []
@@ -488,6 +498,7 @@ export class NodeMembership implements Membership {
   async rebalance(): Promise<void> {
     await this.#localTable.change((table) => {
       const { nodes, weights } = this.#assigner
+      // `uneven` is the imbalance that is tolerated
       const work = planWork(table, (node) => nodes.slotHolders.includes(node), weights, { uneven: 0 })
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
@@ -562,6 +573,7 @@ export class NodeMembership implements Membership {
       ...(unapplied.length > 0 && { unapplied }),
       latency: this.#slowNodes.report(),
       ...(this.fullNodes.has(this.number) && { isFull: true }),
+      // The name on the wire for the shards that this node leads
       firsts: this.#ledShards,
       revision: this.table.revision,
     }
@@ -587,6 +599,7 @@ export class NodeMembership implements Membership {
     if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
       this.#lifeCycle.send({ type: 'admitted' })
 
+    // The sender is alive, even if polls by HTTP have failed
     this.#unreachedNodes.forgetFailures(number)
     this.#warnings.checkSkew(number, this.clocks.skewMs(number))
   }

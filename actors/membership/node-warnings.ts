@@ -14,7 +14,9 @@ export class NodeWarnings {
   readonly #membership: Membership
   readonly #clock: Clock
   readonly #logger: Logger
+  /** The nodes whose skew has been logged, and has not ended since. */
   readonly #skewed = new Set<number>()
+  /** The nodes that have been logged as unresponsive. */
   readonly #unresponsive = new Set<number>()
   /** By node: since when this node has seen it in the table in a state other than `left`. */
   readonly #listedMs = new Map<NodeId, number>()
@@ -38,7 +40,10 @@ export class NodeWarnings {
     )
   }
 
-  /** Does nothing on a partitioned node, which receives no heartbeats. */
+  /**
+   * Logs the nodes that have stopped or resumed their heartbeats. Does nothing while this node is cut off from NATS
+   * (partitioned), and so receives no heartbeats.
+   */
   checkHeartbeats(): void {
     if (this.#membership.isPartitioned) return
 
@@ -65,7 +70,10 @@ export class NodeWarnings {
     }
   }
 
-  /** After this node has reconnected, all others count as alive for some seconds, even without a heartbeat. */
+  /**
+   * Whether a heartbeat of a node has really arrived. After this node has reconnected, all others count as alive for
+   * some seconds, even without a heartbeat.
+   */
   #wasHeard(node: NodeId): boolean {
     return this.#membership.connectedForMs > unresponsiveMs && this.#membership.isAlive(node)
   }

@@ -1,6 +1,9 @@
 // Tracks the scrape jobs that a working node offers to the other nodes, because they can do them better. The node still
 // takes work, and so keeps the targets and rule groups that no other node has. Heartbeats carry the offered jobs in the
 // field `unseen`.
+//
+// A node is backlogged while its new samples wait behind many older ones in its spool, the log on its disk for records
+// that NATS has not accepted. It is partitioned while it is cut off from NATS.
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { Liveness } from './liveness.ts'
@@ -10,6 +13,7 @@ type OfferedJobsDependencies = Readonly<{
   node: Pick<Membership, 'number' | 'isPartitioned'>
   liveness: Pick<Liveness, 'latestOf'>
   backlogged: Pick<BackloggedNodes, 'has'>
+  /** The targets and rule groups in this node's configuration, whichever node does them. */
   known: () => KnownWork
   /** The nodes that take work. */
   candidates: () => readonly NodeId[]

@@ -6,11 +6,15 @@
 //   up to 0.3   placesByLabels   selects a target's slot by its full key: URL, labels and scrape options
 //   0.1         checksum         has no inventory, and shares work only with nodes that send the same checksum
 //
-// Release 0.8 pins local targets by their labels, and does not pin probes. The table shows it: such a node lacks the
-// capability `localInstances` (protocols/bus/older-members.ts).
+// Local targets, such as localhost:9100, are pinned to one machine. Release 0.8 pins them by their labels, and does not
+// pin probes of loopback addresses. The table shows it: such a node lacks the capability `localInstances`
+// (protocols/bus/older-members.ts).
 //
 // Release 0.1 sends and reads the checksum of the configuration in the field `configuration`. In all releases, an empty
 // checksum means that the node takes no work.
+//
+// Targets are hashed into slots, which the table assigns to nodes. An inventory lists the targets and rule groups that
+// a node has.
 import type { Inventory } from '../../cluster/placement/node-facts.ts'
 import { groupItem, targetItem, type WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Assignment } from '../../cluster/placement/work-owner.ts'
@@ -24,6 +28,7 @@ import { viewDeadlineMs } from './timers.ts'
 
 /** Adds the fields that an older release omits. `epoch` and `disk` stay missing, as for a process that is starting. */
 export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
+  // `firsts` are the shards that the sender leads, and revision 0 means that its table's revision is unknown
   const defaults = { checksum: sent.configuration, trustedMs: 0, firsts: [], revision: 0 }
   return { ...defaults, ...sent, ...(sent.checksum === undefined && { sharesByChecksum: true }) }
 }
@@ -74,7 +79,7 @@ export function hasTakenAllWork(heartbeat: Heartbeat, previousChecksum: string |
   return sharesByChecksum(heartbeat) && heartbeat.checksum !== '' && heartbeat.checksum !== previousChecksum
 }
 
-/** An assignment with only one node, which therefore stands in for all others. */
+/** An input for choosing owners that lists only one node, which therefore gets the work of all slots. */
 export function allWorkOn(node: NodeId, slots: readonly NodeId[]): Assignment {
   return { slots, nodes: [{ number: node, name: '', host: '', inventory: null, failingJobs: [] }] }
 }
@@ -94,6 +99,7 @@ export async function inventoryOfOlder(
       for (const one of piece) names.set(itemOf(one).nameHash!, [])
     })
   await add(channels.ruleGroups, groupItem)
+  // The hash of a target's name needs only its job and URL, so the labels and the key stay empty
   await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) =>
     targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }),
   )

@@ -1,6 +1,9 @@
 // Keeps probes of loopback addresses running during an upgrade from a release up to 0.8. Those releases record no
 // machine for such a probe: any node that has the probe may run it. Newer releases give a probe without a record to
 // the oldest member, which may lack it. So a node records itself as the owner of each probe that only it has.
+//
+// A probe is a target whose URL asks a prober, such as the blackbox exporter, about another address. A record is an
+// entry in the table that ties a target to a node. A round is one comparison of the nodes' targets, every ten seconds.
 import { lacks } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Assignment } from '../../cluster/placement/work-owner.ts'
@@ -13,6 +16,7 @@ const roundsAfterUpgrade = 12
 
 export class OlderProbes {
   readonly #own: NodeId
+  /** In how many more rounds probes are recorded. */
   #roundsLeft: number
 
   /** @param savedTable from this node's previous run, because its start may have completed the upgrade. */
@@ -24,11 +28,12 @@ export class OlderProbes {
 
   /** The probes to record for this node. To be called in each round of target-comparison.ts. */
   poll({ nodes, placesProbesBySlot }: Assignment, targets: readonly WorkItem[]): WorkItem[] {
+    // The flag is set while a member still runs an older release
     if (placesProbesBySlot === true) this.#roundsLeft = roundsAfterUpgrade
     if (this.#roundsLeft === 0) return []
 
     const members = nodes.filter(({ absence }) => absence !== 'left')
-    // Only nodes that take work are compared
+    // `absence` is why a node takes no work. Its targets are not compared then, so wait until all members work
     if (members.some(({ absence }) => absence !== undefined)) return []
     this.#roundsLeft--
 

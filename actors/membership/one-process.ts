@@ -13,6 +13,7 @@ export async function checkIsOnly(bus: Bus, identity: Identity, directory: strin
   try {
     address = await sendRequest(bus, subjects.process(identity.hive, identity.number), null, replyMs)
   } catch (thrown) {
+    // No other process has responded
     if (thrown instanceof PromhiveError) return
     throw thrown
   }

@@ -1,5 +1,7 @@
 // Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, whether it
 // receives writes, its retention rules, its former names, and the address and certificate by which others reach it.
+//
+// The incarnation identifies the current run of the node's process.
 import { nodeOf, type ClusterTable, type Incarnation, type StatedRules } from '../../protocols/bus/cluster-table.ts'
 import { newestFormat } from '../../protocols/bus/older-members.ts'
 import { withFormerNames } from './former-names.ts'
@@ -18,7 +20,9 @@ type OwnEntryDependencies = Readonly<{
 export class OwnEntry {
   readonly #options: MembershipOptions
   readonly #deps: OwnEntryDependencies
+  /** The node's memory for series; 0 for no limit. */
   readonly #headBytes: number
+  /** The names that the entry had at the start, to restore them if an older release drops them. */
   readonly #formerNames: readonly string[]
   #isPublishing = false
   #hasReceivedWrite = false
@@ -31,13 +35,17 @@ export class OwnEntry {
     this.#formerNames = nodeOf(deps.membership.table, deps.membership.number)?.formerNames ?? []
   }
 
-  /** The first call starts to publish at once, because a later partition would hide the fact from other nodes. */
+  /**
+   * Notes that this node has received remote write or OTLP. The first call starts to publish at once, because a later
+   * partition would hide the fact from other nodes.
+   */
   noteReceivedWrite(): void {
     if (this.#hasReceivedWrite) return
     this.#hasReceivedWrite = true
     void this.publish()
   }
 
+  /** Publishes a digest of this node's retention rules and their state; undefined if it has none. */
   stateRetentionRules(rules: StatedRules | undefined): void {
     if (isSameRules(rules, this.#retentionRules)) return
     this.#retentionRules = rules
@@ -60,6 +68,7 @@ export class OwnEntry {
   #update(table: ClusterTable, { address, certificate }: ReachedBy): Partial<ClusterTable> | null {
     const { number, fence } = this.#deps.membership
     const entry = nodeOf(table, number)
+    // `fence` is set once this process must stop acting as a member
     if (entry === undefined || fence !== null) return null
 
     // These fields are checked on every call, because an older release drops them when it changes the table.

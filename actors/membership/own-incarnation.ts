@@ -1,5 +1,6 @@
-// This process as an incarnation of its node. Two processes may run as the same node, for example on copies of one data
-// directory. Each start therefore chooses a higher epoch, and the process with the highest one supersedes the others.
+// This process as an incarnation of its node: one run, which is numbered by its epoch. Two processes may run as the
+// same node, for example on copies of one data directory. Each start therefore chooses a higher epoch, and the process
+// with the highest one supersedes the others.
 import type { ClusterNode, Incarnation } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
@@ -15,6 +16,7 @@ export class OwnIncarnation {
   readonly #startMs: number
   readonly #deps: MembershipDependencies
   #current: Incarnation | null = null
+  /** Whether an earlier process of this node may still be running, on another copy of the data directory. */
   #mayHavePredecessor = false
   /** The epoch that the data directory had before `begin`; 0 in a new one. */
   previousEpoch = 0

@@ -1,6 +1,9 @@
 // The planner is the live member with the lowest number. It reassigns shards and work when nodes join, leave or fail,
 // by the functions in cluster/placement/. Two planners at once are harmless, because the table changes by
 // compare-and-set.
+//
+// Work (targets and rule groups) is hashed into slots, which the table assigns to nodes. A row of the table lists the
+// replicas of one shard. A node is lost after a minute without a heartbeat, and its replicas are then replaced.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
@@ -22,6 +25,7 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock'> &
     localTable: LocalTable
     /** The nodes that may get slots of work. */
     slotHolders: () => readonly NodeId[]
+    /** The cost of the work in each slot. */
     weights: () => SlotWeights
     /** The slots that must not move for the sake of balance. */
     recentlyMovedSlots: () => ReadonlySet<number>
@@ -118,6 +122,7 @@ export class Planner {
     const work = planWork(table, (node) => slotHolders().includes(node), weights(), { pinned: recentlyMovedSlots() })
 
     const hasReplicasOrWork = (node: NodeId): boolean => isEstablished({ ...table, rows, work }, node)
+    // A node that still runs one of the hive's NATS servers cannot leave yet
     const isDrained = ({ number, state }: ClusterNode): boolean =>
       state === 'draining' && !hasReplicasOrWork(number) && !holdsDrain(number) && !runsNats(table.nats, number)
 
@@ -134,7 +139,9 @@ export class Planner {
     const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
 
     try {
+      // Plans the moves of replicas, and marks those on lost nodes as lacking newer samples
       const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isNotLost)
+      // While all in-sync replicas of a shard are down, partial replicas serve the records that are still in its log
       const rows = planPartial(table, planned, isAlive, this.#isNotLost, hasFiles, this.#isStarting)
       assertPlan(table, rows, this.#isNotLost)
       return rows

@@ -2,8 +2,10 @@
 //
 // The new servers start empty, and the hive continues as it does when NATS has lost its storage. But the operator must
 // be able to tell the two apart. A log that was in use when the table announced the move is *retired*: its end is
-// expected. The loss of any later log counts as a failure. So does a takeover by `drain --dead`, because the records
-// were not saved before it.
+// expected. The loss of any later log counts as a failure. So does a takeover, in which `drain --dead` forces new
+// servers, because the records were not saved before it.
+//
+// A log is identified by its first offset, which `logOf` returns for the current log of a shard.
 import { logOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { lineageOf } from '../../protocols/bus/nats-generation.ts'
 import type { Offset } from '../../src/core/model/ids.ts'
@@ -22,9 +24,11 @@ export class RetiredLogs {
   note(table: ClusterTable): void {
     const { nats, rows } = this.#table
     this.#table = table
+    // `nats` is the set of servers that the hive runs itself. Each move gives it a new id
     if (nats === undefined || table.nats === undefined || table.nats.id === nats.id) return
 
-    // The earlier table has the old logs, even if this node learns of the move only after it has ended
+    // The earlier table has the old logs, even if this node learns of the move only after it has ended.
+    // The lineage is the id of the last takeover, so an equal one means that the move was planned
     this.byShard = lineageOf(table.nats) === lineageOf(nats) ? rows.map(logOf) : undefined
   }
 }

@@ -39,6 +39,7 @@ export class RoundTrips {
     const sentMs = this.#clock.monotonicMs()
     const ownPosition = peers.filter((node) => node < this.#own).length
     const turn = ownPosition + Math.round(this.#clock.nowMs() / heartbeatEveryMs)
+    // Without peers this is 0, which is no node's number, so nothing is echoed
     const node = peers[turn % peers.length] ?? 0
     const offsetMs = this.#offsetsMs.get(node)
     return { sentMs, ...(offsetMs !== undefined && { echo: { node, sentMs: sentMs + offsetMs } }) }

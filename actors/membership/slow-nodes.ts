@@ -2,8 +2,8 @@
 // query for all nodes, so one such node would slow down the whole hive. The planner moves its leadership and its work
 // to others. It keeps its replicas.
 //
-// Each node publishes its round trip time and the duration of its syncs, and declares itself slow when a majority has
-// been much quicker for some seconds. So nothing moves if all nodes are equally slow, or in a hive of two.
+// Each node publishes its round trip time and the duration of its disk syncs, and declares itself slow when a majority
+// has been much quicker for some seconds. So nothing moves if all nodes are equally slow, or in a hive of two.
 import type { Heartbeat, LatencyReport, SlowPart } from '../../protocols/bus/heartbeat.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -15,7 +15,10 @@ import { nextWaitMs } from '../../src/core/base/back-off.ts'
 
 type LocalNode = Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'>
 
-/** A part is slow if it takes longer than `leastMs`, and `slowFactor` times as long as on a majority of the members. */
+/**
+ * `key` is the field of a node's report that measures the part. A part is slow if it takes longer than `leastMs`, and
+ * `slowFactor` times as long as on a majority of the members.
+ */
 const measures = [
   { part: 'disk', key: 'syncMs', leastMs: slowSyncMs },
   { part: 'network', key: 'roundTripMs', leastMs: 250 },
@@ -41,6 +44,7 @@ export class SlowNodes {
   readonly #roundTrips: RoundTrips
   /** From each node's last heartbeat; undefined if its release sends no report. */
   readonly #reports = new Map<NodeId, LatencyReport | undefined>()
+  /** The number of successive checks that have found this node slow. */
   #slowChecks = 0
   /** What this node has declared to be slow; undefined if nothing is. */
   #declaredSlowPart: SlowPart | undefined
@@ -124,6 +128,7 @@ export class SlowNodes {
     return new Map(declared.slice(0, slowNodesMax))
   }
 
+  /** Whether the part that a node has declared slow still exceeds `leastMs`. */
   #isSlowNow(node: NodeId): boolean {
     const report = this.#reports.get(node)
     return measures.some(({ part, key, leastMs }) => part === report?.slow && (report[key] ?? 0) > leastMs)

@@ -32,7 +32,7 @@ export function beforeStorageOpens(isAlive: (node: NodeId) => boolean): StorageF
     diskReport: () => undefined,
     syncMs: () => undefined,
     unapplied: () => [],
-    // Any live node may have foreign blocks that the hive has yet to import.
+    // Any live node may have blocks, such as those of a Prometheus, that the hive has yet to import into its shards.
     holdsDrain: isAlive,
     findOthers: null,
   }

@@ -1,8 +1,9 @@
 // Finds the targets of this node that other nodes lack, for example because a script writes the files of `file_sd` on
 // only one machine. The nodes that know such a target then share it (cluster/placement/work-owner.ts).
 //
-// Heartbeats carry a checksum of each node's targets. A node's inventory is fetched only if its checksum has differed
-// from this node's for two rounds, and then at most once per round, however quickly the targets change.
+// Heartbeats carry a checksum of each node's targets. A round is one call of `compare`. A node's inventory, the hashes
+// of its targets' keys (URL and labels), is fetched only if its checksum has differed from this node's for two rounds,
+// and then at most once per round, however quickly the targets change.
 import { sendRequest } from '../../cluster/messaging.ts'
 import type { Inventory, MissingTargets } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
@@ -20,7 +21,10 @@ export const compareEveryMs = 10_000
  */
 const confirmationsMin = 3
 
-/** `checksum` is undefined for a node that does not compare targets. */
+/**
+ * `checksum` is that of the node's targets; undefined if its release does not compare targets. `isConfiguredAlike` says
+ * that it has the same configuration as this node.
+ */
 export type ComparedNode = Readonly<{ number: NodeId; checksum: number | undefined; isConfiguredAlike: boolean }>
 
 export class TargetComparison {
@@ -77,6 +81,7 @@ export class TargetComparison {
 
 /** What one other node lacks. */
 class Difference {
+  /** The key hashes of the targets whose absence is confirmed. */
   missing: MissingTargets | undefined
   /** The number of successive rounds with different checksums. */
   rounds = 0
@@ -87,8 +92,8 @@ class Difference {
 
   /** Returns false while a target awaits confirmation. */
   update(targets: readonly WorkItem[], { keys }: Inventory, node: ComparedNode): boolean {
-    // While configurations differ, the polls of inventories.ts show who has a target. Only pinned targets are compared
-    // here then, and those that the node already lacked before.
+    // While configurations differ, the polls of inventories.ts show who has a target. Only targets that are tied to a
+    // machine (`local` or `nodeLabel`) are compared here then, and those that the node already lacked before.
     const isCompared = ({ keyHash, local, nodeLabel }: WorkItem): boolean =>
       node.isConfiguredAlike || local !== undefined || nodeLabel !== undefined || this.#confirmations.has(keyHash)
     const lacking = targets.filter((target) => !keys.has(target.keyHash) && isCompared(target))

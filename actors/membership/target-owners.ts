@@ -4,6 +4,9 @@
 // server keeps the file for a day, in case it founds a hive.
 //
 //   ‹backup or restored data›/target-owners/nodes.json   {nodes, check}; the oldest member comes first
+//
+// In the table, `localInstances` has the records that tie local targets to nodes: each is the hash of a target's
+// `instance` or labels, and a node's number. The founder is the first node of a hive.
 import { withRecords } from '../../cluster/placement/local-records.ts'
 import { isOnMachineOf } from '../../cluster/placement/local-targets.ts'
 import {
@@ -48,6 +51,7 @@ export function expireTargetOwners(disk: Disk, dataDirectory: string, nowMs: num
   return isExpired
 }
 
+/** Lists each node by its name with the hashes of its records, and then the nodes that a restored hive still awaits. */
 function namedOwnersOf(table: ClusterTable): NamedOwner[] {
   const { nodes, localInstances = [], awaitedOwners = [] } = table
   const members = currentNodes(table)
@@ -67,6 +71,7 @@ function namedOwnersOf(table: ClusterTable): NamedOwner[] {
   return [...owners, ...stillAwaited]
 }
 
+/** What `isOnMachineOf` needs to know about a node. */
 function placeOf(node: ClusterNode): Parameters<typeof isOnMachineOf>[0] {
   return {
     number: node.number,

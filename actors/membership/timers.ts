@@ -1,7 +1,8 @@
 // The times that several parts of a hive share, or that depend on each other. A time that must exceed another one is
 // derived from it. docs/internals/replication.md#timers says what happens if an assumption is violated.
 //
-// When a shard's leader is cut off, in heartbeats since its last one arrived:
+// A shard's leader acknowledges (acks) its records to their writers, and serves its queries.
+// When a leader is cut off, in seconds since its last heartbeat arrived:
 //
 //   0 ──── 3 ──────────────── 5 ───────────────── 60
 //          partitionedMs      unresponsiveMs      lostMs
@@ -50,7 +51,7 @@ export const tableOutageMs = (3 * heartbeatsPerTableRead + 1) * heartbeatEveryMs
 
 // Durability: at any time, a record is with its writer or on the disk of a replica.
 
-/** A record that NATS has not accepted within this time is spooled. */
+/** A record that NATS has not accepted within this time is spooled: its writer stores it on its own disk. */
 export const spoolAfterMs = 1_000
 /** A record that NATS has accepted but no replica has acked within this time may be lost, and is spooled too. */
 export const unackedMs = 2 * spoolAfterMs
@@ -63,13 +64,16 @@ export const recentMs = 100 * writeEveryMs
 
 /** For a response that normally comes at once, and that the caller can do without. */
 export const replyMs = 1_000
-/** For another node's view of the hive. That node may itself wait `replyMs` for NATS. */
+/**
+ * For another node's view of the hive: what it knows about the table and the logs. That node may itself wait `replyMs`
+ * for NATS.
+ */
 export const viewDeadlineMs = 3 * replyMs
 /** For the view of a node that is probably down. */
 export const shortViewDeadlineMs = replyMs + 300
 /** How long a read waits for a replica to apply records or to finish a split. */
 export const appliedWaitMs = 2_000
-/** For requests that carry hints or labels, or that let a replica catch up first. */
+/** For requests that carry spooled records (hints) or labels, or that let a replica catch up first. */
 export const requestDeadlineMs = appliedWaitMs + 3 * replyMs
 /** For queries and snapshots. Pings end such a request earlier if the node fails (peers.ts). */
 export const longDeadlineMs = 600_000
@@ -90,6 +94,7 @@ export const abandonedMs = 10 * lostMs
 
 /** Between checks of a local condition for which somebody waits. */
 export const busyPollMs = 20
+/** Before a failed request is repeated. */
 export const retryMs = 500
 export const pollEveryMs = 1_000
 /** Between attempts to transfer files. */

@@ -1,8 +1,8 @@
 // Detects dead nodes during a NATS outage, when there are no heartbeats and their targets and rule groups would be left
-// to nobody. Partitioned nodes poll each other by HTTP. If none is connected to NATS, they take over the work of the
-// nodes that do not respond, provided that they have some replica of every shard, or are at least half of the
-// hive. An unresponsive node may be alive behind a network partition and do the work too, which does less harm than
-// alerting rules that nobody evaluates.
+// to nobody. Nodes that are cut off from NATS (partitioned) poll each other by HTTP. If none is connected to NATS, they
+// take over the work of the nodes that do not respond, provided that they have some replica of every shard, or are at
+// least half of the hive. An unresponsive node may be alive behind a network partition and do the work too, which does
+// less harm than alerting rules that nobody evaluates.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
@@ -18,6 +18,7 @@ export class UnreachedNodes {
   readonly #logger: Logger
   /** For each node, when the first of its consecutive failed requests was sent. */
   readonly #failingSinceMs = new Map<number, number>()
+  /** The nodes that were found dead. */
   readonly #down = new Set<number>()
   #isPolling = false
 
@@ -47,7 +48,9 @@ export class UnreachedNodes {
     this.#down.delete(node)
   }
 
-  /** To be called with every heartbeat. */
+  /**
+   * To be called with every heartbeat. `findOthers` queries the other members by HTTP; null until this node can do so.
+   */
   async poll(
     membership: Pick<Membership, 'isPartitioned' | 'table' | 'diskOf'>,
     findOthers: FindOthers | null,
@@ -62,6 +65,7 @@ export class UnreachedNodes {
     if (!membership.isPartitioned) return
 
     const nodes = currentNodes(membership.table)
+    // Each shard needs a responding node with an in-sync replica (`ready`), or with any files of the shard
     const hasAllShards = membership.table.rows.every(({ ready }, shard) =>
       [...ready, ...nodesWithFiles(membership, shard)].some((node) => !unresponsive.includes(node)),
     )

@@ -9,6 +9,9 @@
 // An item is a target or a rule group. Items are hashed into slots, which the table assigns to nodes. A local target,
 // such as localhost:9100, is pinned to its machine instead.
 //
+// The assignment is all that decides the owners: the slots and the facts about the nodes. A record is an entry in the
+// table's `localInstances`, which ties a local target to a node.
+//
 // During an upgrade, all nodes must choose the same owners. older-nodes.ts says how newer nodes adapt to the others.
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { allSupport } from '../../protocols/bus/older-members.ts'
@@ -53,6 +56,7 @@ type WorkAssignerDependencies = WorkingNodesDependencies &
   Readonly<{
     bus: Bus
     localTable: Pick<LocalTable, 'change'>
+    /** The table as this node's previous run has left it; null for a new node. */
     savedTable: ClusterTable | null
     sendHeartbeat: () => void
   }>
@@ -78,6 +82,7 @@ export class WorkAssigner {
   readonly #olderProbes: OlderProbes
   readonly #labelRecords: LabelRecords
   readonly #localTargetLists: LocalTargetLists
+  /** When the targets were last compared with those of the other nodes. */
   #comparedMs = -Infinity
   readonly #costs = { groups: new SlotCosts(), targets: new SlotCosts() }
   #costsReportedMs = -Infinity
@@ -263,6 +268,7 @@ export class WorkAssigner {
     this.#recordNodeLabels(targets)
   }
 
+  /** Copies each target's choice of a node by the label `__promhive_node__` into a record. */
   #recordNodeLabels(targets: readonly WorkItem[]): void {
     if (!this.#node.isPartitioned) void this.#labelRecords.poll(this.#node.table, this.#assignment(), targets)
   }
@@ -294,6 +300,7 @@ export class WorkAssigner {
     })
 
     const olderProbes = this.#olderProbes.poll(assignment, targets)
+    // Older nodes, and probes taken over from them, need a record for each target's labels, not only for its `instance`
     const recordsLabels = !this.#allPinByInstance || olderProbes.length > 0
 
     const step = ({ localInstances: records = [] }: ClusterTable): Partial<ClusterTable> | null => {
@@ -303,10 +310,12 @@ export class WorkAssigner {
     if (step(table) !== null) this.#deps.localTable.change(step, heartbeatEveryMs).catch(() => {})
   }
 
+  /** Whether all members run a release that ties local targets to machines by their `instance`. */
   get #allPinByInstance(): boolean {
     return allSupport(this.#node.table, 'localInstances')
   }
 
+  /** Whether all members run a release that obeys the label `__promhive_node__`. */
   get #followsNodeLabels(): boolean {
     return allSupport(this.#node.table, 'nodeLabels')
   }
@@ -327,6 +336,7 @@ export class WorkAssigner {
     return this.#configuredTargets.flatMap((target) => asUnscraped(assignment, this.#node.number, target) ?? [])
   }
 
+  /** The known targets, except the one by which each node reads its own metrics. */
   get #configuredTargets(): WorkItem[] {
     return this.known.targets().filter(({ job }) => job !== ownMetricsJob)
   }
@@ -340,7 +350,7 @@ export class WorkAssigner {
     return (table) => planAssignment(this.#assignment(table), node, instances, targets)
   }
 
-  /** Recomputes this node's share of the work. */
+  /** Recomputes this node's share of the work. @param restart the restart of another node, if that is the cause. */
   assign(restart?: Restart): void {
     this.work.update(this.#assignment(), (node) => this.nodes.stoppedMs(node), restart)
   }
@@ -380,8 +390,8 @@ function rulesForLocalTargets(
   nodes: readonly NodeFacts[],
   { nats, awaitedOwners = [] }: ClusterTable,
 ): Pick<Assignment, 'pinsLocalTargets' | 'prefersFirstNode'> {
-  // If the hive runs NATS itself, a node that assumes equal targets keeps loopback targets on the first node. Otherwise
-  // it places such targets by slot, and all nodes must do the same.
+  // If the hive runs NATS itself, a node of a release up to 0.7 (`assumesEqualTargets`) keeps loopback targets on the
+  // first node. Otherwise it places such targets by slot, and all nodes must do the same.
   const prefersFirstNode = nats !== undefined && nodes.some(({ host }) => host !== 'localhost')
   const mustPlaceBySlot = !prefersFirstNode && candidatesOf(nodes).some((node) => node.assumesEqualTargets)
 

@@ -5,7 +5,8 @@
 // scrape does no harm while a missed one leaves a gap. Neither evaluates a rule group (an exclusive item), since two
 // evaluations would contradict each other, and the new owner can evaluate the missed intervals late.
 //
-// An assignment is all that decides the owners: the table's node for each slot, and the facts about the nodes.
+// An assignment is all that decides the owners: the table's node for each slot into which items are hashed, and the
+// facts about the nodes. A pinned target, such as localhost:9100, belongs to one machine whatever its slot.
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
@@ -104,6 +105,7 @@ export class OwnWork implements WorkShare {
     return this.#ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
   }
 
+  /** Whether another node may be scraping one of this node's targets, or may just have done so. */
   mayRunElsewhere(item: WorkItem): boolean {
     if (item.job === ownMetricsJob || isPinned(this.#current, item)) return false
     if (this.#ownerOf(this.#current, item) !== this.#node || this.#mayHaveMissedMove()) return true
@@ -113,6 +115,10 @@ export class OwnWork implements WorkShare {
     return last?.stoppedMs.get(this.#ownerOf(last.assignment, item)) === Infinity
   }
 
+  /**
+   * Whether a target's series may end when another node takes it over: the node on its machine may lack the target, or
+   * the new owner may know it with other labels.
+   */
   mayEndOnHandover(item: WorkItem): boolean {
     const isBackOnItsMachine = isPinned(this.#current, item) && ownerOf(this.#current, item).reason === 'own-machine'
     return isBackOnItsMachine || hasDifferentKeys(this.#current, item)
@@ -124,10 +130,12 @@ export class OwnWork implements WorkShare {
     const unscraped = asUnscraped(this.#current, this.#node, item)
     if (unscraped !== undefined) return unscrapedError(unscraped)
 
+    // Rule groups have the job ''
     const isTarget = item.job !== ''
     return ownerText(this.#current, ownerOf(this.#current, item), isTarget)
   }
 
+  /** Why nobody scrapes a target or records it as down; undefined in all other cases. */
   whyUnowned(item: WorkItem): string | undefined {
     const unscraped = item.job === ownMetricsJob ? undefined : asUnscraped(this.#current, this.#node, item)
     return unscraped === undefined || unscraped.isRecordedDown ? undefined : unscrapedError(unscraped)
@@ -170,6 +178,7 @@ export class OwnWork implements WorkShare {
   /**
    * Does nothing if the assignment is unchanged.
    * @param stoppedMs the wall time at which a node stopped working; Infinity if it works.
+   * @param restart the restart of another node, if that causes the change.
    */
   update(next: Assignment, stoppedMs: (node: NodeId) => number = () => Infinity, restart?: Restart): void {
     const assignment = this.#current

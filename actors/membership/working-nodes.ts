@@ -3,6 +3,9 @@
 //
 // A node is idle if it is not a candidate, for whatever reason. The `idleMs` of `liveness` and `unreached` is narrower:
 // it measures only for how long a node has been unresponsive or shutting down.
+//
+// This node is partitioned while it is cut off from NATS, and fenced once it must stop acting as a member. A slot is a
+// unit of work that the table assigns to a node.
 import { candidatesOf, mayHoldSlots, type Absence, type NodeCondition } from '../../cluster/placement/node-facts.ts'
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft } from '../../protocols/http/node-states.ts'
@@ -24,13 +27,13 @@ export type WorkingNodesDependencies = Readonly<{
   unreached: Pick<UnreachedNodes, 'has' | 'idleMs'>
   /** The nodes that have no disk space for samples. */
   full: Pick<FullNodes, 'has'>
-  /** The nodes whose new samples wait behind their spool. */
+  /** The nodes whose new samples wait behind older ones that NATS has yet to accept. */
   backlogged: Pick<BackloggedNodes, 'has' | 'noteHeartbeat' | 'poll'>
 }>
 
 export type IdleReason = Absence | 'backlogged'
 
-/** A node that crashes may lose the samples of its last moments, because writes are batched. */
+/** A node that crashes may lose the samples of this much time before the crash, because writes are batched. */
 export const unwrittenMs = 3_000
 
 export class WorkingNodes {
@@ -90,6 +93,7 @@ export class WorkingNodes {
     return !this.#deps.unreached.has(node) && this.#deps.liveness.idleMs(node) <= unresponsiveMs
   }
 
+  /** Why a node takes no work; undefined if it offers to work. */
   #absenceOf(node: ClusterNode): Absence | undefined {
     const { number } = node
     if (hasLeft(node)) return 'left'

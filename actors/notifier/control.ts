@@ -7,7 +7,7 @@ import { channel } from '../../protocols/bus/control.ts'
 /** Replaces a node's `alerting` configuration, which determines the Alertmanagers that it sends alerts to. */
 export const assignAlerting = channel<AlertingOptions<RelabelRule>, null>('notifier.assign')
 
-/** Passes on all targets that discovery has found for an entry of `alerting.alertmanagers`. */
+/** Passes on all targets that discovery has found for the entry of `alerting.alertmanagers` with the key `entry`. */
 export const discoveredAlertmanagers = channel<Readonly<{ entry: string; groups: readonly TargetGroup[] }>, null>(
   'notifier.discovered',
 )

@@ -15,6 +15,8 @@ export interface SendWork {
  *
  *   idle ──work──▶ sending ──done, queue empty──▶ idle          sending ──done, more queued──▶ sending
  *   stop ──▶ draining: sends batches until the queue is empty, or none if the queue is not to be drained ──▶ stopped (final)
+ *
+ * The event `work` says that alerts were queued. `drain` says whether a stop first sends the queued alerts.
  */
 export const sendLoop = setup({
   types: {

@@ -153,8 +153,9 @@ export class Notifier<R> {
     if (relabelled.length === 0) return
     this.#sendToOwn(relabelled)
 
-    // Separate Alertmanagers have resolved an expired alert by timeout, and would fire it anew. So only the embedded
-    // one gets it, which merely extends the alert if it is still firing there.
+    // An expired alert is one that its rule has not confirmed for long. Separate Alertmanagers have resolved it by
+    // timeout, and would fire it anew. So only the embedded one gets it, which merely extends the alert if it is still
+    // firing there.
     const valid = relabelled.filter(({ hasExpired }) => hasExpired !== true)
     for (const entry of this.#entries.values()) {
       const own = entry.relabelAlerts === null ? valid : relabelAlerts(valid, emptyLabels, entry.relabelAlerts)
@@ -171,6 +172,7 @@ export class Notifier<R> {
     if (own === null) return
 
     const naming = [...this.#entries.values()].filter(({ ownUrls }) => ownUrls.length > 0)
+    // Null stands for no relabelling. The set keeps several entries without one from sending the alerts twice
     const relabellings = naming.length === 0 ? [null] : new Set(naming.map((entry) => entry.relabelAlerts))
     for (const relabel of relabellings) {
       const batch = relabel === null ? alerts : relabelAlerts(alerts, emptyLabels, relabel)
@@ -258,6 +260,7 @@ export class Notifier<R> {
     void this.#trackClosing(Promise.all(stops).then(() => entry.client.close()))
   }
 
+  /** Stops a queue, and then removes its metrics. */
   #retire(alertmanager: SendQueue): Promise<void> {
     return this.#trackClosing(
       alertmanager.stop().then(() => {

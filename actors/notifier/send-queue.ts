@@ -27,6 +27,7 @@ export type SendQueueDependencies = Readonly<{
   logger: Logger
   metrics: NotifierMetrics
   userAgent: string
+  /** Returns the label whose values are the tenants, for the queue's choice of alerts to drop. */
   tenantLabel: (() => string) | undefined
 }>
 
@@ -51,6 +52,7 @@ export class SendQueue implements SendWork {
       machine: sendLoop,
       input: () => ({ work: this, drain: deps.flags.drainOnShutdown }),
       stopEvent: { type: 'stop' },
+      // A failed machine is restarted even during a stop, so that it can drain the queue
       finishes: true,
       // If the machine failed while it drained the queue, drops the remaining alerts
       onEnd: () => this.drop(),

@@ -1,5 +1,7 @@
 // Passes alerts to the routes that they match. Each configuration has its own dispatcher, which takes over the groups
 // of the previous one.
+//
+// To flush a group is to pass its alerts to the notification pipeline.
 import type { Alert } from '../../src/alerting/alertmanager/alerts/alert.ts'
 import { compareLabelSets } from '../../src/alerting/alertmanager/alerts/alert.ts'
 import type { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-group.ts'
@@ -34,6 +36,7 @@ export class Dispatcher {
         touched.add(actor)
       }
     }
+    // Only this schedules the flushes of new groups
     for (const actor of touched) actor.commit()
   }
 
@@ -42,7 +45,7 @@ export class Dispatcher {
     return Array.from(this.#routes.values(), (actor) => actor.groups()).flat()
   }
 
-  /** Flushes the group with this key now; see `RouteActor.flushNow`. */
+  /** Flushes the group with this key ahead of its schedule. Resolves to false if there is no such group. */
   async flushNow(key: string): Promise<boolean> {
     const found = await Promise.all(Array.from(this.#routes.values(), (actor) => actor.flushNow(key)))
     return found.includes(true)

@@ -20,11 +20,12 @@ export class DueQueue<T extends { readonly dueMs: number }> {
     heap[at] = entry
   }
 
-  /** Takes time in proportion to the number of entries. */
+  /** Rebuilds the heap without the entry, which takes time in proportion to the number of entries. */
   remove(entry: T): void {
     for (const other of this.#heap.splice(0)) if (other !== entry) this.add(other)
   }
 
+  /** Removes and returns the entry that is due first. */
   take(): T | undefined {
     const heap = this.#heap
     const first = heap[0]

@@ -1,4 +1,6 @@
 // The state machine that flushes the alert groups of a route (route.ts) when they are due.
+//
+// To flush a group is to pass its alerts to the notification pipeline.
 import { fromPromise, setup } from 'xstate'
 
 /** The groups of a route, which the machine controls. */
@@ -44,6 +46,7 @@ export const routeMachine = setup({
     },
     flushed: { entry: 'flushDue', always: 'idle' },
     leaving: {
+      // A second stop must not enter this state again
       on: { stop: {} },
       invoke: { src: 'drained', input: ({ context: { work } }) => work, onDone: 'stopped' },
     },

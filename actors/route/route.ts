@@ -20,6 +20,7 @@ export type RouteDependencies = Readonly<{
   runtime: ActorRuntime
   clock: Clock
   pipeline: Pick<Pipeline, 'flush' | 'chooseKey' | 'lastNotifiedMs' | 'untilUnmutedMs'>
+  /** The record of why alerts were or were not notified. */
   decisions: Decisions
   events: EventRecorder | null
   /** No notification is sent before this time on the monotonic clock (--dispatch.start-delay). */
@@ -28,6 +29,7 @@ export type RouteDependencies = Readonly<{
 
 /** A timer cannot run for more than a few weeks, so longer waits are split into days. */
 const timerMsMax = 86_400_000
+/** The most flushes that one call of `flushDue` starts. */
 const groupsPerSlice = 32
 
 type Entry = {
@@ -41,7 +43,9 @@ type Entry = {
 export class RouteActor implements RouteWork {
   readonly route: Route
   readonly #deps: RouteDependencies
+  /** By `labelsKey` of the group's labels. */
   readonly #groups = new Map<string, Entry>()
+  /** The groups that wait for their next flush. A group is not in it while it is being flushed. */
   readonly #queue = new DueQueue<AlertGroup>()
   /** New alerts since the last `commit`, by group. */
   readonly #joined = new Map<Entry, Alert[]>()
@@ -73,6 +77,7 @@ export class RouteActor implements RouteWork {
     let entry = this.#groups.get(key)
     if (entry === undefined)
       this.#groups.set(key, (entry = { group: new AlertGroup(this.route, labels), flushing: null, flushedMs: null }))
+    // False if the group already had the alert, and has only updated it
     if (!entry.group.add(alert)) return
     const joined = this.#joined.get(entry)
     if (joined === undefined) this.#joined.set(entry, [alert])
@@ -86,7 +91,8 @@ export class RouteActor implements RouteWork {
     const nowMs = clock.nowMs()
     for (const [entry, alerts] of this.#joined) {
       const { group } = entry
-      // A `dueMs` of Infinity marks a new group, which has no schedule yet
+      // A `dueMs` of Infinity marks a new group, which has no schedule yet. It keeps a key of an older release if
+      // firing alerts were notified under that key
       if (group.dueMs === Infinity) pipeline.chooseKey(group)
       // Resolved alerts are not recorded as having joined: senders repeat one for 15 minutes, and it rejoins its group
       // after each flush
@@ -211,6 +217,7 @@ export class RouteActor implements RouteWork {
     const { clock, pipeline } = this.#deps
     const nowMs = clock.monotonicMs()
     entry.flushedMs = group.dueMs
+    // Advances `dueMs` to the next flush
     group.moveOn(nowMs)
     // Groups muted by a time interval are flushed when the interval ends, and from then on every `group_interval`
     const mutedMs = pipeline.untilUnmutedMs(group, group.dueMs - nowMs)

@@ -1,5 +1,8 @@
 // The state machine of a rule group: it waits, evaluates and looks up slots, as schedule.ts decides. A slot is a
 // scheduled evaluation time.
+//
+// In a hive, a group may have run on another node. A lookup searches the stored samples for the last slot that was
+// evaluated there, so that the group can catch up from it.
 import { assign, fromPromise, setup } from 'xstate'
 import { afterLookup, extraEvaluationMs, firstDecision, mayRetry, nextDecision, waitMs } from './schedule.ts'
 import type { Decision, History, Lookup, Schedule, Timing } from './schedule.ts'
@@ -84,6 +87,7 @@ export const ruleGroup = setup({
       schedule: afterLookup(schedule, lookup!, foundMs, nowMs()),
       lookup: null,
     })),
+    // Tells the user who requested an evaluation that it has ended
     answer: ({ context }) => context.onEvaluated?.(),
     endEarly: assign(({ context }) => {
       context.work.stop()

@@ -90,6 +90,7 @@ export type RuleManagerDependencies = Readonly<{
 const takeoverMs = 8_000
 /** How long an evaluation may continue when its group has moved to another node. */
 const movedWaitMs = 2_000
+/** How often expiring alerts and missed evaluations are looked for between slots. */
 const pollEveryMs = 5_000
 
 /**
@@ -177,10 +178,13 @@ export class RuleManager {
       monotonicMs: () => clock.monotonicMs(),
       metrics: new RuleMetrics(deps.metrics),
       ...(tracer !== undefined && { tracer }),
+      // No external labels and no query offset, until `#apply` overwrites them
       settings: ruleSettings([], 0),
+      // Limits how many rules are evaluated concurrently
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       alertMemory: new AlertMemory(deps.alertBytes, deps.tenantLabel),
       slices: () => this.#newYielder(),
+      // 0 means that the group is not paused
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
@@ -214,8 +218,8 @@ export class RuleManager {
   }
 
   /**
-   * Between slots, resends alerts that are about to expire, and runs the groups that a downtime has left without
-   * samples.
+   * Between slots, resends alerts that are about to expire, and evaluates a group again if a downtime left its last
+   * evaluation without samples.
    */
   #pollLater(): void {
     const { clock } = this.#deps
@@ -301,6 +305,7 @@ export class RuleManager {
    * protocols/bus/control.ts.
    */
   pause(order: Pause): readonly RuleGroupStatus[] {
+    // Stores the order
     this.#deps.pauses?.take([{ ...order, one: this.#endingOf(order.of, order.one) }])
     return this.#named(order.of, order.one).map(({ state }) => this.#statusOf(state))
   }
@@ -341,7 +346,7 @@ export class RuleManager {
 
     const { wanted, namesakes, addresses } = prepared.value
     this.#namesakes = namesakes
-    // The options are the same object if only the ownership has changed
+    // Tells the store which rules exist. The options are the same object if only the ownership has changed
     if (options !== this.#options) this.#deps.store.records.configure(addresses)
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
@@ -453,11 +458,13 @@ export class RuleManager {
     }
   }
 
+  /** Starts the actor that schedules a group's evaluations, unless the group has one. */
   #startActor(group: Running): void {
     if (group.actor !== null) return
     const { clock, runtime, share } = this.#deps
     const { intervalMs, options, key } = group.state
     const phaseMs = this.#phaseMs(options, intervalMs)
+    // Since when the group's evaluations may be missing; Infinity unless this node has just taken it over
     const missedFromMs = share?.missedFromMs?.(groupItem(options)) ?? Infinity
     const isShared = share !== undefined
     // An estimate of when the previous owner stopped. The actor looks up the exact slot, and catches up from there.

@@ -15,6 +15,7 @@ export function outgoing(alert: SentAlert, expr: string, externalUrl: string, ru
     annotations: alert.annotations,
     ...validityOf(alert),
     generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
+    // Set if the rule has not confirmed the alert for long, so that it may have ended
     ...(hasExpired && { hasExpired }),
     ...(rule !== undefined && { origin: { rule, labels, activeAtMs, beganAtMs, seenAtMs } }),
   }

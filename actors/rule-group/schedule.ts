@@ -38,7 +38,10 @@ export type History = Readonly<{
   takenOverMs: number | null
 }>
 
-/** A search in the group's samples for the last slot that any node has evaluated. */
+/**
+ * A search in the group's samples since `sinceMs` for the last slot that any node has evaluated. `failures` counts its
+ * failed attempts.
+ */
 export type Lookup = Readonly<{ sinceMs: number; failures: number }>
 
 export type Schedule = Timing &
@@ -112,6 +115,7 @@ export const mayRetry = ({ failures }: Lookup): boolean => failures < lookupAtte
  */
 export function afterLookup(schedule: Schedule, { sinceMs }: Lookup, foundMs: number | null, nowMs: number): Schedule {
   const { slotMs, evaluations } = schedule
+  // The last slot that counts as evaluated
   let doneMs = foundMs === null || isExtraEvaluation(schedule, foundMs) ? slotMs : foundMs
   // Before the first evaluation, `slotMs` is only an estimate. After it, going back would evaluate a slot twice
   if (evaluations > 0) doneMs = Math.max(doneMs, slotMs)

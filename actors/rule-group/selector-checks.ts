@@ -8,6 +8,9 @@
 //
 // A rule's need says which of its selectors must match series for it to have a result. A watch keeps the results of one
 // selector's checks. A group's owner is the set of labels of its tenant, and is empty for a group without a tenant.
+//
+// A metric has vanished if it has disappeared while its targets are up. Blind spots are the findings that users see
+// about gaps in their alerting.
 import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
@@ -42,7 +45,7 @@ export type SelectorSource = Readonly<{
   lookbackMs: number
   /** Whether rules also get current series by remote read. The checks see only the series in the shards. */
   readsRemote: () => boolean
-  /** --blind-spots.expect-after */
+  /** For how long a label must have existed for its loss to count (--blind-spots.expect-after). */
   expectAfterMs: number
   /** Whether a user has dismissed or exempted the blind spot of a vanished metric. */
   isWaived: (group: RuleGroup, rule: RuleOptions, metric: string) => boolean
@@ -67,8 +70,9 @@ export class SelectorChecks {
   readonly #deps: SelectorChecksDependencies
   readonly #vanished: Numbers
   readonly #abort = new AbortController()
-  /** The latest configuration, and the one for which `#owners` and `#recorders` were made. */
+  /** The latest configuration. */
   #wanted: Configuration | null = null
+  /** The configuration for which `#owners` and `#recorders` were made. */
   #applied: Configuration | null = null
   /** By `labelsKey` of the owner. */
   #owners = new Map<string, OwnerChecks>()
@@ -133,16 +137,22 @@ export class SelectorChecks {
     if (need === undefined) return []
     return unmet(need, (selector) => {
       const recorders = this.#recorders.get(exactName(selector.matchers))
+      // Rules without an owner see all recorded metrics. A tenant sees its own, and those recorded without an owner
       const isRecorded = recorders !== undefined && (ownerKey === '' || recorders.has('') || recorders.has(ownerKey))
       return find(checks!.watches.get(matchersKey(selector.matchers))!, selector, isRecorded)
     })
   }
 
+  /** The empty selectors that leave a rule without a result, each listed once. */
   #findings(group: RuleGroup, rule: RuleOptions): EmptySelector[] {
     const { clock, lookbackMs, readsRemote } = this.#deps
     const findings = this.#unmet(group, rule, (watch, { reachMs }, isRecorded) => {
       const sampleMs = clock.nowMs() - (group.queryOffsetMs ?? this.#applied!.options.queryOffsetMs)
+      // `reachMs` is how far back the selector reads. The argument is the oldest time from which an evaluation gets
+      // samples
       const finding = watch.finding(sampleMs - reachMs - lookbackMs, isRecorded)
+      // Only vanished metrics are reported if remote read may supply the series, or if an annotation of the rule says
+      // so
       return finding?.vanished === undefined && (readsRemote() || reportsOnlyVanished(rule)) ? null : finding
     })
     return [...new Map(findings.map((finding) => [finding.selector, finding])).values()]
@@ -231,6 +241,7 @@ export class SelectorChecks {
     for (const { watch, stored } of due.sort((a, b) => a.watch.dueMs - b.watch.dueMs)) {
       if (signal.aborted || diagnoses === diagnosesPerRoundMax) break
       try {
+        // True if the check had to diagnose an empty selector
         if (await watch.check(stored, startMs, this.#periodMs())) diagnoses++
       } catch (thrown) {
         // Evaluations report the same failures of the storage
@@ -241,6 +252,7 @@ export class SelectorChecks {
     return due.length > 0
   }
 
+  /** Collects the findings about all rules, for the gauge and the list of blind spots. */
   *#publish(): Steps<void> {
     const vanishedMetrics: VanishedMetric[] = []
     const regressions: RuleRegression[] = []

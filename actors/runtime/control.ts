@@ -8,10 +8,12 @@ import type { Bus } from '../../cluster/ports.ts'
 import { subjectOf, type Channel } from '../../protocols/bus/control.ts'
 import { notify, sendRequest, serve } from '../../cluster/messaging.ts'
 
+/** `node` is this node's name in the subjects of the bus. */
 export type ControlDependencies = Readonly<{ bus: Bus; node: string; logger: Logger; metrics: MetricsRegistry }>
 
 /**
- * A node applies a configuration only when evaluations and requests under the old one have ended, which may take long.
+ * The deadline for sending a node its configuration. The node applies it only when evaluations and requests under the
+ * old one have ended, which may take long.
  */
 export const assignDeadlineMs = 300_000
 
@@ -20,6 +22,7 @@ export class ControlPlane {
   readonly #deps: ControlDependencies
   readonly #answered
   readonly #failed
+  /** The number of requests that are being handled. */
   #open = 0
 
   constructor(deps: ControlDependencies) {

@@ -15,6 +15,7 @@ export class LifeCycle<M extends AnyStateMachine> {
 
   constructor(machine: M) {
     this.#machine = machine
+    // XState returns a pair of the new state and the actions to run, of which there are none
     this.#snapshot = initialTransition(this.#machine)[0]
   }
 

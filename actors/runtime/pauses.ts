@@ -3,6 +3,9 @@
 // reloads, restarts and failovers.
 //
 //   ‹data›/promhive/pauses.json
+//
+// In an order, `of` is the name of the scrape pool or rule group, and `one` is the target's URL or an ending of the
+// group's file path ('' for all). `untilMs` is the end of the pause, and `orderedMs` the time of the request.
 import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import { isShortage } from '../../src/core/base/file-errors.ts'
@@ -32,6 +35,7 @@ export class Pauses {
       if (disk.exists(this.#path))
         for (const pause of fileShape(JSON.parse(utf8Text(disk.read(this.#path))), '')) this.#set(pause)
     } catch (thrown) {
+      // The file is not damaged if the process only lacks a resource to read it now
       if (isShortage(thrown)) throw thrown
       logger.error(
         { path: this.#path, err: messageOf(thrown) },
@@ -72,6 +76,7 @@ export class Pauses {
     if (newer.length === 0 && !this.#isUnsaved) return
     this.#isUnsaved = true
     for (const order of newer) this.#set(order)
+    // An order that is older than the longest allowed pause no longer matters
     for (const [key, { orderedMs }] of this.#pauses)
       if (orderedMs + pauseMsMax < clock.nowMs()) this.#pauses.delete(key)
     makeDurableDirectory(disk, `${dataDirectory}/promhive`)

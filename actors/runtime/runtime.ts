@@ -76,6 +76,7 @@ export class ActorRuntime {
   #shared(kind: string): ActorDependencies {
     const { clock, random, logger } = this.#deps
     const { running, messages, refused, restarts, snapshotFailures } = this.#metrics
+    // Creates the series, with the value 0
     snapshotFailures.labels(kind)
     const taken = messages.labels(kind)
     const refusedOfKind = refused.labels(kind)

@@ -61,6 +61,7 @@ export type ActorDependencies = Readonly<{
   random: Pick<Rng, 'next'>
   logger: Logger
   counts: Readonly<{ messages: () => void; refused: () => void; restarted: () => void }>
+  /** Tells the runtime that an actor has ended. */
   ended: (actor: Known) => void
 }>
 
@@ -104,9 +105,12 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   /** The state in which the machine last failed. */
   #failed: SnapshotFrom<M> | null = null
   #startedMs = 0
+  /** The wait for the restart after a failure. */
   #timer: Timer | null = null
+  /** Whether `#pump` is running. An event that the machine causes meanwhile only joins the mailbox. */
   #pumping = false
   #stopping = false
+  /** The callbacks that resolve the promises of `ended`; null while there are none. */
   #waiters: (() => void)[] | null = null
 
   constructor(spec: ActorSpec<M>, deps: ActorDependencies) {
@@ -205,6 +209,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
       },
     })
     actor.start()
+    // The machine may have failed or finished during its start
     if (this.#actor !== actor) return
     this.#pump()
   }

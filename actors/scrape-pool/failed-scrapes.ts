@@ -17,6 +17,7 @@ export type ScrapeSummary = Readonly<{
 /** Only a success within this time shows that a host is reachable: an older one may be from before the fault. */
 const recentMs = 60_000
 
+/** @param nodes the members of the hive. */
 export function summarizeScrapes(
   scrapes: Iterable<LastScrape>,
   nodes: readonly Pick<ClusterNode, 'name' | 'address'>[],
@@ -45,6 +46,7 @@ export function summarizeScrapes(
     if (reachedHosts.size > 1) return { suspicious: [], outcome: 'some-succeed' }
   }
 
+  // At most one host was reached recently. Failures on that host are not caused by the route to it
   if (hasSucceeded)
     return { suspicious: failed.filter(({ target }) => !reachedHosts.has(hostOf(target.url))), outcome: 'some-succeed' }
   return { suspicious: failed, outcome: failed.every(isOnHiveMachine) ? 'none' : 'all-fail' }

@@ -1,5 +1,7 @@
 // The state machine of a scrape job. It passes discovery updates and reloads to the pool (pool.ts), under the runtime's
 // supervision.
+//
+// A sync applies the newest target groups from discovery. A long one runs in steps, and is paused between them.
 import { fromCallback, sendTo, setup, type AnyEventObject } from 'xstate'
 import type { TargetGroup } from '../../src/core/model/target-group.ts'
 import type { JobDependencies } from '../../src/ingest/scrape/dependencies.ts'

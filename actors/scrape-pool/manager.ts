@@ -60,6 +60,7 @@ export type ScrapeManagerSetup = Readonly<{
   discoveryReloadIntervalMs: number
   /** Which targets belong to this node; default: all. */
   share?: WorkShare
+  /** Whether a loopback URL is that of the embedded Pushgateway, which is the same on all nodes. */
   isOwnPushgateway?: SlotDependencies['isOwnPushgateway']
   /** Targets that users have paused; default: none. */
   pauses?: Pauses
@@ -71,7 +72,7 @@ type Job = { options: ScrapeOptions; pool: ScrapePool; actor: ActorHandle<typeof
 export class ScrapeManager {
   readonly #setup: ScrapeManagerSetup
   readonly #deps: ScrapeDependencies
-  /** What all pools share to decide which targets this node scrapes, and when. */
+  /** What all pools share to decide which targets this node scrapes, and when. A slot is a scheduled scrape time. */
   readonly #slotting: SlotDependencies
   readonly #jobs = new Map<string, Job>()
   /** Jobs that were removed from the configuration, and whose series have yet to be marked stale. */
@@ -111,6 +112,7 @@ export class ScrapeManager {
       share: setup.share ?? null,
       isOwnPushgateway: setup.isOwnPushgateway,
       shareChanges: () => this.#shareChanges,
+      // 0 means that the target is not paused
       pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? 0,
     }
     this.#unsubscribeFromShare = setup.share?.onChange(() => this.#syncAll()) ?? null
@@ -199,6 +201,7 @@ export class ScrapeManager {
     this.#unsubscribeFromShare?.()
     this.#reloadTimer?.cancel()
     const jobs = [...this.#jobs.values(), ...this.#dissolving]
+    // With a deadline of 0, the actors stop at once
     await Promise.all(jobs.map((job) => job.actor.stop(0)))
     this.#jobs.clear()
     this.#dissolving = []
@@ -246,6 +249,7 @@ export class ScrapeManager {
    * protocols/bus/control.ts.
    */
   pause(order: Pause): readonly ActiveTarget[] {
+    // Stores the order
     this.#setup.pauses?.take([order])
     const paused = this.#jobs.get(order.of)?.pool.active() ?? []
     return paused
@@ -426,6 +430,7 @@ export class ScrapeManager {
   #sync(jobName: string): void {
     const groups = this.#groups.get(jobName)
     if (groups === undefined || this.#stopped) return
+    // Names the work, for the report of what has stalled the main thread
     noteWork('discovery', jobName)
     this.#jobs.get(jobName)?.actor.send({ type: 'sync', groups })
   }

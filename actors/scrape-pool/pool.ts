@@ -100,6 +100,7 @@ export class ScrapePool {
   #limitError: string | null = null
   /** Whether the job was removed from the configuration. */
   #dissolved = false
+  /** Whether any earlier sync has found targets, on whichever node. */
   #hasHadTargets = false
   /**
    * Targets that a reload or discovery has added to a running job. Unlike targets taken over from another node, they
@@ -370,6 +371,7 @@ export class ScrapePool {
     const { keepDroppedTargets } = this.#job.options
     const kept: Labels[] = []
     for (const group of this.#relabelled)
+      // `push` returns the new length, so a limit of 0 never matches, and means no limit
       for (const labels of group.dropped()) if (kept.push(labels) === keepDroppedTargets) return kept
     return kept
   }
@@ -507,6 +509,7 @@ export class ScrapePool {
         timers,
         // The actor makes up for the slots missed since this time; Infinity for none
         missedFromMs: this.#added.has(target) ? Infinity : (share?.missedFromMs?.(this.#itemOf(running)) ?? Infinity),
+        // The extra wait before a removed target's series are marked stale
         graceMs: share === null ? 0 : successorDelayMs,
       }),
       onFailure: (thrown) => this.#renew(running as RunningTarget, thrown),
@@ -540,6 +543,10 @@ export class ScrapePool {
     })
   }
 
+  /**
+   * Does what is due in a slot. A target such as localhost:9100 may belong to another machine, and is then skipped or
+   * recorded as down.
+   */
   #doDuty(running: RunningTarget, slotMs: number): Promise<unknown> {
     const { scrape } = running
     const { share, pausedUntilMs } = this.#slotting
@@ -548,6 +555,7 @@ export class ScrapePool {
     if (pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0) return scrape.pause(slotMs)
 
     const whyDown = duty === 'record-down' ? share?.ownerReason?.(this.#itemOf(running)) : undefined
+    // Unless the error is null, the scrape fails with it and sends no request
     scrape.forceError(whyDown ?? this.#limitError)
     return scrape.scrape(slotMs, running.ended)
   }
@@ -582,7 +590,7 @@ export class ScrapePool {
     running.actor.send({ type: 'leave' })
   }
 
-  /** Stops a target at once, without staleness markers. */
+  /** Stops a target at once (with a deadline of 0), without staleness markers. */
   #release(running: RunningTarget): void {
     this.#handedOver.delete(running)
     running.ended.cancel()

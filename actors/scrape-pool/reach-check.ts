@@ -32,6 +32,7 @@ export type ReachCheckDependencies = Readonly<{
 }>
 
 type HandOver = {
+  /** The jobs that this node offers to the others. */
   readonly jobs: Set<string>
   /** The key hashes of targets that only another node has reached. */
   readonly targets: readonly number[]
@@ -60,6 +61,7 @@ export class ReachCheck {
   /** Whether all scrapes of machines outside of the hive fail on this node, while some succeed on a peer. */
   #isFailing = false
   #isProbing = false
+  /** When the last round of probes began, on the monotonic clock. */
   #probedMs = -Infinity
   /** Counts the rounds of probes, to rotate through peers and targets. */
   #rounds = 0
@@ -169,7 +171,10 @@ export class ReachCheck {
       .filter((node) => membership.isAlive(node))
   }
 
-  /** Asks the peer of this round. A peer that does not respond counts as having reached no target. */
+  /**
+   * Asks the peer of this round. A peer that does not respond counts as having reached no target. `isScraping` in the
+   * result says that some of the peer's own scrapes outside of the hive succeed.
+   */
   async #askPeer(targets: readonly number[]): Promise<ProbeResult> {
     const nothing = { reached: [], isScraping: false }
     const peers = this.#peers

@@ -7,7 +7,10 @@ import type { TargetGroup } from '../../src/core/model/target-group.ts'
 import type { JobDependencies } from '../../src/ingest/scrape/dependencies.ts'
 import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/ingest/scrape/target.ts'
 
-/** `index`: its position in the group. `target` is null while another node owns it. */
+/**
+ * A target in a hive. `index` is its position in the group, and `item` has the hashes that decide its owner. `target`
+ * is null while another node owns it.
+ */
 type SharedTarget = { readonly index: number; readonly item: WorkItem; target: Target | null }
 
 const none: readonly never[] = []
@@ -21,7 +24,9 @@ export class RelabelledGroup {
   readonly #dropped: readonly number[]
   #own: readonly Target[]
   readonly problems: readonly string[]
-  /** The assignment of work by which the targets were last divided; null if they have not been. */
+  /**
+   * The argument `assignment` of the last `divide`: a version of this node's share of the work. Null before the first.
+   */
   #assignment: number | null = null
 
   /** @param itemOf null on a standalone server. */
@@ -54,6 +59,7 @@ export class RelabelledGroup {
 
   /** The number of targets of all nodes, including duplicates. */
   get targetCount(): number {
+    // A standalone server has all targets in `#own`, and a node of a hive has all in `#shared`
     return Math.max(this.#own.length, this.#shared.length)
   }
 
@@ -103,6 +109,7 @@ export class RelabelledGroup {
     this.#assignment = assignment
   }
 
+  /** Relabels a target again. */
   #targetAt(index: number): Target {
     const found = populateTarget(
       this.#job.options,

@@ -1,5 +1,8 @@
 // The state machine of one shard in its storage worker. It only decides when snapshots and blocks are written; the data
 // is in shard.ts.
+//
+// The event `windowPassed` says that a window of the head can be cut, and `logGrew` that many records have been applied
+// since the last snapshot.
 import { setup } from 'xstate'
 
 /**
@@ -11,7 +14,8 @@ import { setup } from 'xstate'
  *                             │    or logGrew                    │
  *                             └──windowPassed──▶ cutting ◀───────┘ windowPassed: the snapshot is cancelled
  *                                                   └──cutEnded──▶ snapshotting
- *   from any state: close ──▶ closed (final), with a last snapshot; abandon ──▶ abandoned (final), when another node or thread has it
+ *   from any state: close ──▶ closed (final), with a last snapshot
+ *                   abandon ──▶ abandoned (final), without a snapshot, when another node or thread has the shard
  *
  * While replaying, `windowPassed` starts a cut only if the shard is far behind, and the state does not change.
  * Records are applied in every state, without waiting for the machine. `snapshotOffsetMs` staggers the snapshots of a
@@ -61,6 +65,7 @@ export type ShardMachineInput = Readonly<{
   nowMs: () => number
   snapshotEveryMs: number
   snapshotOffsetMs: number
+  /** Whether the shard still replays its log. False if the machine restarts after the replay. */
   isReplaying: boolean
   /** Starts writing a snapshot of the shard, and sends `snapshotEnded` at the end. */
   snapshot: () => void

@@ -35,7 +35,10 @@ export type RequestDispatcherDependencies = Readonly<{
   send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
   /** Records the damaged blocks that failed reads reveal. `found` counts the damages so far. */
   damage: BlockDamage
-  /** Discards a shard's hinted records if a failed read reveals damage in their files. */
+  /**
+   * Discards a shard's hinted records, which writers have sent directly while the log was unavailable, if a failed read
+   * reveals damage in their files.
+   */
   hinted: Pick<HintedRecords, 'noteDamage'>
   memory: ThreadMemory
   /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
@@ -50,6 +53,7 @@ export class RequestDispatcher {
   readonly #waiting: WorkerRequest[] = []
   /** Runs long requests in time slices. */
   readonly tasks: WorkerTasks
+  /** Adds up the working time of each request, which its response reports. */
   readonly #meter: WorkMeter
   /** Shared with the main thread, which cancels a request by setting the element at the request's `slot`. */
   readonly #cancelFlags: Int32Array
@@ -96,6 +100,7 @@ export class RequestDispatcher {
   #queuePositionOf({ reservation }: WorkerRequest): number {
     const { pool } = this.#deps.memory
     if (!pool.isOfRule(reservation)) return this.#waiting.length
+    // After the last queued request of a rule, or at the front if there is none
     return this.#waiting.findLastIndex((other) => pool.isOfRule(other.reservation)) + 1
   }
 
@@ -131,8 +136,8 @@ export class RequestDispatcher {
       end()
       this.#deps.hinted.noteDamage(thrown)
       // A request that reads samples (a query, or one with time spans) starts over if it has found new damage in a
-      // block. The damage is now on record as a loss, so the second attempt skips it, and the caller learns of the
-      // loss.
+      // block. The damage is now on record as a loss (a time range that may lack samples), so the second attempt skips
+      // it, and the caller learns of the loss.
       const isNewDamage = damage.note(thrown) && damage.found > damageBefore
       if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
         this.take(request, 'busy')
@@ -171,6 +176,7 @@ export class RequestDispatcher {
         noteProgress()
         if (!tasks.isSliceOver()) return false
         freeze()
+        // With null, this time is not charged to the paused request
         meter.run(null, () => {
           takeMessages()
           tasks.serveOthers()
@@ -200,6 +206,7 @@ export class RequestDispatcher {
   }
 }
 
+/** An array with a 1 at the index of each of the shards. */
 function shardMask(shards: readonly number[], total: number): Uint8Array {
   const mask = new Uint8Array(total)
   for (const shard of shards) mask[shard] = 1

@@ -6,7 +6,9 @@
 // that writers have sent directly while the log is unavailable, in temporary heads that reads must include.
 //
 // To cut is to write a time window of the head as a block. A loss is a time range in which a replica may lack samples,
-// and the shard's manifest lists it. `queried` remembers which metrics are read, for the cardinality page.
+// and the shard's manifest lists it. A gap is a loss that comes from missed records. A foreign block, such as one that
+// Prometheus wrote, has series of all shards. `queried` remembers which metrics are read, for the cardinality page:
+// `queried.listed` and `queried.exported` note a read.
 import { TemporaryHead } from '../../src/storage/shards/worker/hints/temporary-head.ts'
 import { ChunkStore } from '../../src/storage/tsdb/head/chunk-store.ts'
 import { smallest } from '../../src/core/base/extremes.ts'
@@ -75,6 +77,7 @@ export function workerRequests(
   state: WorkerState,
 ): Handlers & RepairHandlers & UsageHandlers & Readonly<{ handOver: HandOverHandler }> {
   const handOver: HandOverHandler = ({ isTrial }) => ({ body: saveForOthers(state, isTrial) })
+  // The results of recent range queries, whose steps a refresh can reuse
   const keptSteps = new StepCache(state.ports.clock, state.setup)
   return {
     ...queryRequests(state, keptSteps),
@@ -136,6 +139,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   const values = (request: SelectRequest & { name: string }, memory: MemoryAccount): readonly string[] => {
     const { name, startMs, endMs } = request
     const selectors = compiled(request)
+    // Reserves memory for the highest count of values that it has been given so far
     const reserveValues = peakReserver((count) => memory.reserve(count * labelValueBytes))
     let found = blocks.labelValues(name, selectors, startMs, endMs, reserveValues)
     for (const one of [head, ...hinted.heads()]) {
@@ -176,6 +180,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
       // Throws if a loss overlaps the time range, because the list might be incomplete
       refuseLosses(affecting(state.manifests.losses, [request]))
 
+      // The JSON is written into pages of memory that the main thread shares
       const written = new WrittenResponse(pages, () => memory.reserve(sharedPageBytes))
       const { out } = written
       let truncated: boolean
@@ -278,6 +283,7 @@ function samples(
   const columns = new SampleColumns()
   let total = 0
   for (let i = 0; i < set.length; i++) {
+    // Checked for every 256th series
     if ((i & 255) === 0 && context.cancelled())
       throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
     set.read(i, columns)
@@ -347,8 +353,11 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
     // The same handler under a new name, so that older nodes fail the request instead of ignoring the tenant's scope
     scopedCardinality: count,
     queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),
+    // The number of series that count for the series limits
     activeSeries: ({ shard }) => ({ body: shards.get(shard)?.limiter.usage.countOnce() ?? 0 }),
     limitUsage: (limits) => ({ body: limitUsage(head, shards, limits) }),
+    // Moves ended series to blocks if the shard takes more than `bytesMax`; all series if that is not enough and no
+    // writer is left (`isAlone`)
     shrinkHead: ({ shard, bytesMax, isAlone }) => ({ body: cuts.shrink(shards.get(shard)!, bytesMax, isAlone) }),
     // For each shard that has skipped records: its id, the time before which it may lack samples, and whether its gaps
     // all come after samples that it has
@@ -371,6 +380,7 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
       return done
     },
     snapshotTo: async ({ directory, skipHead }) => {
+      // The snapshot of the admin API. It includes the hinted records, whose files are held until it is done
       const hints = state.hinted.hold()
       try {
         if (skipHead) await cuts.snapshotTo(directory, [], { ...hints, heads: [] })
@@ -408,12 +418,14 @@ function adminRequests(state: WorkerState, keptSteps: StepCache): Handlers<Admin
     },
     save: ({ shard }) => ({ body: state.save(shards.get(shard)!) }),
     split: (request) => ({ body: split(state, request) }),
+    // Writes the snapshot that makes a split durable
     saveSplit({ shard }) {
       const isSaved = saveNow(state, shards.get(shard)!)
       if (isSaved) compaction.unsavedSplits.delete(shards.get(shard)!)
       return { body: isSaved }
     },
-    // For remote write: the series that each publisher's refs stand for
+    // For remote write: the series that each writer's refs stand for. A record names a known series only by such a
+    // number
     announced: ({ shard }) => ({ body: announcedSeries(shards.get(shard)!) }),
     // For remote write: which entries the shard has accepted from an offset on; null if it has not got that far
     decisions({ shard: id, from }) {
@@ -559,6 +571,7 @@ function sizeOf(head: Head, shards: Uint8Array): Pick<WorkerStatus, 'series' | '
   const members = selectSeries(head, [], shards)
   let chunks = 0
   for (const series of members) {
+    // The chunk that is still being appended to, if the series has one
     if (head.openFrom(series) < Infinity) chunks++
     // A link is the index of a chunk plus 1, and 0 ends the list
     for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) chunks++
@@ -606,10 +619,14 @@ type RewriteOperation =
   | 'dropExpiredBlock'
   | 'countArrivals'
 
-/** The handlers for rewriting blocks, one at a time: to convert them to the dense format, or drop expired samples. */
+/**
+ * The handlers for rewriting blocks, one at a time: to convert them to the more compact (dense) format, or drop expired
+ * samples.
+ */
 function rewriteRequests({ blocks, compaction: { rewrites } }: WorkerState): Handlers<RewriteOperation> {
   const done = { body: null }
   return {
+    // Why the block cannot be rewritten now; null if it can
     rewriteHold: (rewrite) => ({ body: rewrites.holdOf(rewrite) }),
     startRewrite: (rewrite) => {
       rewrites.start(rewrite)
@@ -622,6 +639,8 @@ function rewriteRequests({ blocks, compaction: { rewrites } }: WorkerState): Han
     rewriteState: () => ({ body: rewrites.state }),
     expiringBlocks: () => ({ body: rewrites.expiring() }),
     dropExpiredBlock: ({ ulid }) => ({ body: rewrites.dropExpired(ulid) }),
+    // Arrivals are blocks from a join, backfill, import or restore, which retention rules spare until a delay has
+    // passed. This advances that delay and reports the blocks. With null, it only reports
     countArrivals: (announcement) => {
       const { arrivals } = blocks
       if (announcement !== null) arrivals.count(announcement)

@@ -3,6 +3,9 @@
 //
 // `ToWorker` in src/storage/shards/shared/worker-protocol.ts explains each message. To cut is to write the oldest time
 // window of the head as a block.
+//
+// A shard has the series whose hash, modulo the shard's modulus, equals its number. `shard.applied` is the offset of
+// its last applied record. `setup.hive` is undefined on a single server.
 import { assert } from '../../src/core/base/assert.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { HistogramMetric } from '../../src/core/base/metrics.ts'
@@ -131,11 +134,13 @@ export class WorkerShards {
         if (this.#deps.setup.hive === undefined) this.#recordSkipAsLoss(this.#shard(message.shard))
         else this.#recordGap(this.#shard(message.shard))
         this.#shard(message.shard).skip(message.until, message.cause)
+        // Acks the offset `until`, with 0 in place of a publisher
         send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.until, 0), refusals: null })
         // Other nodes copy the snapshot, and could not continue from one that ends before the log begins
         if (this.#deps.setup.hive !== undefined && message.cause !== 'formerLog')
           this.snapshot(this.#shard(message.shard))
         return
+      // In a hive: the log no longer has the next record, so the replica applies nothing until it is replaced
       case 'stalled':
         return this.#recordGap(this.#shard(message.shard))
       // The log has lost its records after `last`
@@ -143,6 +148,8 @@ export class WorkerShards {
         return this.#regress(this.#shard(message.shard), message.last)
       // A new log, which begins at `first`, replaces a lost one
       case 'replaced':
+        // Marks the deletions between the two offsets as lost, so that the shard does not skip them if they are
+        // repeated
         deletions.lose(message.shard, this.#shard(message.shard).applied, message.first)
         this.#shard(message.shard).follow(message.first)
         // the new log lacks the records before `first`, so they must be saved in a snapshot now
@@ -164,12 +171,14 @@ export class WorkerShards {
         // Start the cut that the replay has put off, because later records might have deleted samples of its window
         if (cuts.canCut(this.#shard(message.shard))) this.#machines.get(message.shard)!.send({ type: 'windowPassed' })
         return
+      // Opens one more shard from its directory
       case 'adopt':
         this.#start(this.#deps.load(message.shard, message.modulus))
         this.#deps.blocks.reload()
         return
       case 'abandon':
         return this.#abandon(message.shard, message.keepsBlocks)
+      // Another worker has applied deletions, which also concern the blocks with series of all shards
       case 'foreignDeletions':
         return this.#deps.damage.deleteInForeign(message.deletions)
     }
@@ -229,6 +238,7 @@ export class WorkerShards {
   /** Like `#recordSkipAsLoss`, in a hive. While the replica applies no records, each call extends the same gap. */
   #recordGap({ id, applied, minValidMs, maxTime }: Shard): void {
     const { clock, manifests } = this.#deps
+    // A gap is named after the last offset before it, or 0 if the replica has no samples
     const loss = {
       id: gapId(maxTime === -Infinity ? 0 : applied),
       startMs: minValidMs,
@@ -259,6 +269,7 @@ export class WorkerShards {
       deletions.apply(id, offset, deleted, shard.minValidMs)
       this.#deps.hinted.delete(id, deleted)
     }
+    // A mask with a 1 only at this shard's index
     const shardMask = new Uint8Array(id + 1).fill(1, id)
     shard.blocks = () => blocks.parts(shardMask)
     shard.beforeRewind = () => cuts.abandon(id)
@@ -286,7 +297,7 @@ export class WorkerShards {
     this.#machines.set(id, machine)
   }
 
-  /** Drops a shard and deletes its files. */
+  /** Drops a shard and deletes its files. `keepsBlocks` spares its blocks, which a new replica can reuse. */
   #abandon(id: number, keepsBlocks: boolean): void {
     const { shards, setup, disk, blocks, cuts, deletions, schedule, hinted, send } = this.#deps
     this.#machines.get(id)!.send({ type: 'abandon' })

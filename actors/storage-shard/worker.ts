@@ -118,6 +118,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
 
   // `openShards` applies records to the entries of `shards`, and decides when each is cut and saved
   const metrics = new MetricsRegistry()
+  // Remembers which record brought each recent sample, so that queries can leave out unfinished appends
   const recent = new RecentSamples(head, clock, { isInHive })
   const openShards = new WorkerShards({
     ...commonDeps,
@@ -150,6 +151,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     deletions,
     hinted,
     recent,
+    // Tracks how far back the data has changed, so that range queries can reuse earlier steps
     changes: new ChangeLog({ views: head.views, shards, blocks, manifests, random }),
     ports,
     log,
@@ -165,6 +167,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
   }
 
+  // Runs a few typical queries after the start, so that the first real one is not slow
   const warmUp = new WarmUp(state)
   const stopBackgroundWork = (): void => [jobs, scrub, schedule, warmUp].forEach((part) => part.stop())
   const dispatcher = new RequestDispatcher({
@@ -218,13 +221,17 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     if (message.kind === 'request') dispatcher.take(message, state)
     else openShards.onMessage(message)
 
+    // A request with a reservation of memory belongs to a query
     if (message.kind === 'request' && message.reservation !== 0) warmUp.noteQuery()
     if (message.kind === 'caughtUp' && !openShards.isReplaying) warmUp.start()
   }
   port.onMessage((message) => receive(message as ToWorker, 'idle'))
 }
 
-/** The main thread may reuse a response with label names or values until this worker's stamp changes. */
+/**
+ * The main thread may reuse a response with label names or values until this worker's stamp, a counter in shared
+ * memory, changes. Both callbacks increase it.
+ */
 function labelChanges(
   setup: WorkerSetup,
   send: (message: FromWorker) => void,
@@ -240,6 +247,7 @@ function labelChanges(
 
 /** The memory of queries in this thread, from which its caches borrow. */
 function threadMemory(setup: WorkerSetup, ports: WorkerPorts, blocks: WorkerBlocks): ThreadMemory {
+  // Without a shared pool, the memory of queries has no limit
   const pool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
   const { selections } = threadCaches
   const loan = new CacheLoan(pool, { index: setup.worker, count: setup.workers ?? 1 }, [
@@ -278,6 +286,7 @@ function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manife
     chunkRangeMs: setup.chunkRangeMs,
     forgetsChunks: setup.forgetsChunks ?? false,
   })
+  // The numbers of series and chunks that the snapshots will load
   const room = snapshotSizes(disk, setup.dataDirectory, setup.shards)
   // with room for new series: memory that is not touched costs nothing
   head.reserve(Math.ceil(room.series * 1.125))

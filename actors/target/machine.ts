@@ -83,14 +83,17 @@ export const target = setup({
     fail: ({ event }) => {
       if (event.type === 'failed') throw event.thrown
     },
+    // Forwards the event to the cycle
     pass: sendTo('cycle', ({ event }) => event),
     pickSlot: assign({ slotMs: ({ context }) => nextSlot(context, context.timers.nowMs(), context.slotMs) }),
     takeSlots: assign(({ event }) => (event.type === 'slots' ? event.slots : {})),
+    // Stores what the stopped cycle reports: its last slot, and its number of scrapes
     keepRest: assign(({ context, event }) =>
       event.type === 'rested' ? { slotMs: event.slotMs, scrapes: context.scrapes + event.scrapes } : {},
     ),
   },
   delays: {
+    // The markers wait until the slot after the first unscraped one has passed, plus a tenth of an interval
     untilGone: ({ context: { slotMs, timers, intervalMs, graceMs = 0 } }) =>
       Math.max(0, slotMs + intervalMs * 1.1 + graceMs - timers.nowMs()),
   },

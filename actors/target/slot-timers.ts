@@ -50,10 +50,12 @@ const taskWaitMsMax = 5
 
 /** Resolves when the task is done. Must neither throw nor reject. */
 type Task = () => Promise<unknown>
+/** The timer of one slot, with its tasks. `dueMs` is when it fires, on the monotonic clock. */
 type Shared = { readonly tasks: Set<Task>; readonly dueMs: number; readonly timer: Timer }
 
 export class SlotTimers {
   readonly #clock: Clock
+  /** By the wall time of the slot. */
   readonly #waiting = new Map<number, Shared>()
 
   constructor(clock: Clock) {
@@ -95,6 +97,7 @@ export class SlotTimers {
     for (const task of tasks) {
       tasks.delete(task)
       if (tasks.size === 0) return void task()
+      // The next task begins when this one ends or has taken too long, whichever is first
       let isNext = true
       const next = (): void => {
         if (!isNext) return
@@ -107,6 +110,7 @@ export class SlotTimers {
     }
   }
 
+  /** Adds a task to a slot. Cancelling the last task also cancels the slot's timer. */
   #join(slotMs: number, shared: Shared, task: Task): Timer {
     const { tasks, timer } = shared
     tasks.add(task)

@@ -10,6 +10,7 @@ import { Subjects, type Listener } from './subjects.ts'
 const deliveriesPerSlice = 2048
 
 type Handler = (message: BusMessage, reply: ReplyTarget) => void
+/** `target` takes the responses. It is `noReply` for a message that is not a request. */
 type Delivery = { subject: string; message: BusMessage; target: ReplyTarget }
 
 /**
@@ -19,6 +20,7 @@ type Delivery = { subject: string; message: BusMessage; target: ReplyTarget }
 export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subject: string) => void = uncaught): Bus {
   const subjects = new Subjects<Handler>()
   let queue: Delivery[] = []
+  // The index in `queue` of the next delivery
   let head = 0
   let scheduled = false
 
@@ -45,6 +47,7 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
   }
   const deliver = ({ subject, message, target }: Delivery): void => {
     if (target !== noReply && !target.wanted) return // the request was cancelled while the message waited
+    // Each plain subscriber gets the message, and the members of a queue group take turns
     const { plain, queues } = subjects.audience(subject)
     const receivers: Listener<Handler>[] = plain.slice()
     for (const group of queues) receivers.push(group.members[group.turn++ % group.members.length]!)
@@ -54,6 +57,7 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
       )
     // A buffer can only be transferred to one receiver.
     const given = receivers.length === 1 || message.transfer === undefined ? message : { body: message.body }
+    // Each receiver of a request gets its own reply, and the first one that responds wins
     const replies = target === noReply ? null : claims(target, receivers.length)
     receivers.forEach((receiver, i) => {
       const reply = replies === null ? noReply : replies[i]!

@@ -21,6 +21,9 @@
 //                             record
 //   64  body, then zeros to a multiple of 8
 //
+// The offset numbers the records of a shard. The publisher is the writer of a record, and the sequence that writer's
+// own count of its records.
+//
 // Version 1 can be read as well. It has no packed records.
 //
 // The header has its own checksum, so that damage in a body only affects this record, and the next ones are still
@@ -118,7 +121,10 @@ export function encodeRecordHead(bytes: Uint8Array, view: DataView, at: number, 
   view.setUint32(at, crc32c(bytes, at + 4, at + recordHeadBytes), true)
 }
 
-/** Null if there is no complete, undamaged header of `position` at `at`. Does not check the body. */
+/**
+ * Decodes the header at index `at` of `bytes`, which are valid up to `end`. `position` is its position in the file.
+ * Null if the header is incomplete, damaged, or names another position. Does not check the body.
+ */
 export function decodeRecordHead(
   bytes: Uint8Array,
   view: DataView,
@@ -147,6 +153,7 @@ export function decodeRecordHead(
   }
 }
 
+/** `first` is the offset of the shard's oldest record that has not been trimmed, and `last` that of its newest. */
 export type TableRow = Readonly<{ shard: number; first: number; last: number }>
 
 export function encodeTable(rows: readonly TableRow[]): Uint8Array {
@@ -181,6 +188,7 @@ export function viewOf(bytes: Uint8Array): DataView {
 function setU64(view: DataView, at: number, value: number): void {
   assert(Number.isSafeInteger(value) && value >= 0, `${value} does not fit the log`)
   view.setUint32(at, value >>> 0, true)
+  // The high half: the value divided by 2 ** 32
   view.setUint32(at + 4, Math.floor(value / 4294967296), true)
 }
 

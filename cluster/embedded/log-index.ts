@@ -18,9 +18,11 @@ export type Segment = {
 
 export class Run {
   readonly segment: Segment
+  /** The offset of the run's first record. */
   readonly first: number
   count = 0
   positions = new Uint32Array(16)
+  /** The lengths of the records' bodies, without their headers. */
   lengths = new Uint32Array(16)
   constructor(segment: Segment, first: number) {
     this.segment = segment
@@ -45,7 +47,7 @@ function grown(array: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
 export class ShardIndex {
   /** Last durable offset. */
   last = 0
-  /** Records before this offset were trimmed. */
+  /** Records before this offset were trimmed: they are no longer needed, but may still be on disk. */
   trimmed = 1
   /** Records before this offset were removed with their segments. */
   base = 1
@@ -56,6 +58,7 @@ export class ShardIndex {
     this.#shard = shard
   }
 
+  /** The offset of the oldest readable record; `last + 1` if there is none. */
   get first(): number {
     return Math.min(Math.max(this.trimmed, this.base), this.last + 1)
   }

@@ -1,5 +1,8 @@
 // Opens the write-ahead log: finds the segments, indexes their records, and tells an incomplete last write from damage
 // (see log-format.ts). `openLog`, for writing, removes the incomplete write; `viewLog`, for reading only, skips it.
+//
+// A batch is the records of one commit. Each segment begins with a table, which has the first and last offset of each
+// shard at that time. In a shard's index, `base` is the first offset whose segment still exists.
 import { crc32c } from '../../src/core/base/crc32c.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Disk, DiskFile } from '../../src/core/ports/disk.ts'
@@ -99,6 +102,7 @@ async function indexSegments(
       const version = wrong === null ? segmentVersionOf(head) : null
       const segment: Segment = { number, file, version, size: file.size(), lastWithin: new Map() }
       opened.segments.push(segment)
+      // An unknown version is fatal, while other faults of the head only count as damage
       if (wrong !== null && /version/.test(wrong))
         throw new PromhiveError('STORAGE_CORRUPT', `cannot open ${path}: ${wrong}`, { path })
       if (wrong !== null) opened.damage.push(`${path}: ${wrong}`)
@@ -136,6 +140,7 @@ async function takeUnfinished(
   return unfinished
 }
 
+/** Null if the segment's table is missing or damaged. */
 function readTable(file: DiskFile): TableRow[] | null {
   const headBytes = readAt(file, segmentHeadBytes, recordHeadBytes)
   const head = decodeRecordHead(headBytes, viewOf(headBytes), 0, headBytes.length, segmentHeadBytes)
@@ -159,6 +164,7 @@ export function shardIndex(shards: Map<number, ShardIndex>, shard: number): Shar
 /** A record with a valid header, or a hole: invalid bytes from the position `hole` up to `end`. */
 type Found = { head: RecordHead; bodyGood: boolean } | { hole: number; end: number }
 
+/** Adds a segment's records to the index. In the `last` segment, an incomplete write at the end is left out. */
 async function indexSegment(
   opened: OpenedLog,
   segment: Segment,
@@ -217,6 +223,7 @@ async function indexSegment(
 
 /** Checks the bodies of the last batch. Earlier batches were synced, and are checked when they are read. */
 function checkLastBatch(file: DiskFile, found: readonly Found[]): void {
+  // The number of the last batch; -1 until a header is found
   let batch = -1
   for (let i = found.length - 1; i >= 0; i--) {
     const item = found[i]!
@@ -234,6 +241,7 @@ function checkLastBatch(file: DiskFile, found: readonly Found[]): void {
  */
 function tornFrom(found: readonly Found[]): number {
   let torn = found.length
+  // The number of the last batch, and its position in the file; -1 until a header is found
   let lastBatch = -1
   let lastBatchStart = Infinity
   for (let i = found.length - 1; i >= 0; i--) {

@@ -12,6 +12,7 @@ import { kindRecord, kindSnappy, kindZstd } from './log-format.ts'
 
 export type LogCompression = 'none' | 'snappy' | 'zstd'
 
+/** `kind` says how `body` is compressed; `kindRecord` if it is not. */
 export type PackedRecord = Readonly<{ kind: number; body: Uint8Array }>
 
 /** With fewer bytes of series names than this, compression is not worth its time. */
@@ -21,6 +22,7 @@ const fastest = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 /** Compresses a record for the log, unless that would not make it smaller. */
 export function packRecord(record: Uint8Array, compression: LogCompression): PackedRecord {
   if (compression === 'none') {
+    // Announcements are the part of a record that has the labels of new series
     if (announcementBytesOf(record) >= nameBytesMin) {
       const body = zstdCompressSync(record, fastest)
       if (body.length < record.length) return { kind: kindZstd, body }

@@ -1,5 +1,8 @@
 // Reads records back from the write-ahead log. Neighbouring records of a shard are fetched with one disk read, and
 // every checksum is verified.
+//
+// A span is the records that one read fetches. The index has runs: consecutive offsets of a shard in one segment file,
+// with their positions and lengths.
 import { crc32c } from '../../src/core/base/crc32c.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
@@ -32,6 +35,7 @@ export class LogReader {
     if (index === undefined || from < index.first) return { failure: { kind: 'truncated', first: index?.first ?? 1 } }
     const run = index.find(from)
     if (run === null) return { failure: { kind: 'corrupt', offset: from, why: 'the record is missing' } }
+    // The index of the first wanted record within the run
     const start = from - run.first
     const position = run.positions[start]!
     let end = position + recordHeadBytes + run.lengths[start]!

@@ -35,6 +35,7 @@ export async function scanSegment(file: DiskFile, events: ScanEvents, pause: () 
   while (position < end) {
     const head = window.head(position)
     if (head === null || position + recordBytes(head.bodyBytes) > end) {
+      // Records start at multiples of 8
       const next = window.nextHead(position + 8)
       events.hole(position, next)
       position = next
@@ -56,7 +57,9 @@ class Window {
   readonly #end: number
   readonly #bytes: Uint8Array
   readonly #view: DataView
+  /** The position in the file of the buffer's first byte. */
   #start = 0
+  /** The number of valid bytes in the buffer. */
   #filled = 0
   /** The size of a read, which grows while reads are close together. */
   #readBytes = windowBytesMin

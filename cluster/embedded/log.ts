@@ -8,6 +8,10 @@
 // A failed batch is removed from the file before anything else is written, so a record that was not acknowledged as
 // `ok` or `ambiguous` is not in the log. Records get their offsets when their batch is written, so a rejected record
 // leaves no gap.
+//
+// A follower is a reader that gets each record of a shard as soon as it is durable. A publisher is a writer, and
+// `sequence` its own count of its records. To trim is to declare old records unneeded; a segment is removed once all
+// its records are trimmed.
 import { assert } from '../../src/core/base/assert.ts'
 import { crc32c } from '../../src/core/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
@@ -82,6 +86,7 @@ const queuedBytesMax = 256 << 20
 /** Records up to this size are copied into one buffer with their headers; larger ones are written without copying. */
 const copiedBytesMax = 8 << 10
 
+/** An append that waits for its commit. */
 type Waiting = {
   shard: number
   record: Uint8Array
@@ -95,7 +100,9 @@ type Waiting = {
 }
 
 type Follower = {
+  /** The offset of the next record for the handler. */
   next: number
+  /** Whether it has read all stored records, and now gets new ones directly. */
   live: boolean
   handler: (record: LogRecord) => void
   failed: (why: LogReadFailure) => void
@@ -123,6 +130,7 @@ class DiskLog implements EmbeddedLog {
   readonly #followers = new Map<number, Set<Follower>>()
   readonly #reader: LogReader
   readonly #pause: () => Promise<void>
+  /** The number of the last batch. */
   #batch: number
   #queue: Waiting[] = []
   #queuedBytes = 0
@@ -134,6 +142,7 @@ class DiskLog implements EmbeddedLog {
   /** Set while the bytes of a failed batch are still in the file. Nothing is written until they have been truncated. */
   #unrepaired = false
   #closed = false
+  /** A buffer that is reused for the headers and small records of each batch. */
   #staging = new Uint8Array(256 << 10)
   #stagingView = new DataView(this.#staging.buffer)
 
@@ -282,6 +291,7 @@ class DiskLog implements EmbeddedLog {
   }
 
   #trimmedAway(segment: Segment): boolean {
+    // `lastWithin` has each shard's last offset in the segment
     for (const [shard, last] of segment.lastWithin) if (this.#shards.get(shard)!.trimmed <= last) return false
     return true
   }
@@ -364,6 +374,7 @@ class DiskLog implements EmbeddedLog {
     }
   }
 
+  /** Begins a new segment although the last one is not full, unless that has no record. */
   async #beginEarly(): Promise<void> {
     if (this.#unrepaired) await this.#repair()
     if ((this.#segments.at(-1)?.lastWithin.size ?? 0) > 0) await this.#begin()
@@ -378,8 +389,8 @@ class DiskLog implements EmbeddedLog {
   }
 
   /**
-   * Creates a new segment. Its header, table and directory entry are synced before the first record is written,
-   * asynchronously, so that a slow disk delays only the log.
+   * Creates a new segment. Its header, its table of each shard's first and last offset, and its directory entry are
+   * synced before the first record is written, asynchronously, so that a slow disk delays only the log.
    */
   async #begin(): Promise<Segment> {
     const { disk, directory } = this.#options
@@ -447,6 +458,7 @@ class DiskLog implements EmbeddedLog {
       this.#stagingView = new DataView(this.#staging.buffer)
     }
     const staging = this.#staging
+    // `from` to `at` is the piece of the staging buffer that is not in `parts` yet. `position` is in the file
     let from = 0
     let at = 0
     let position = segment.size

@@ -33,7 +33,9 @@ export const noReply: ReplyTarget = {
  */
 export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
   if (responders === 1) return [target]
+  // The reply that has responded first
   let owner: ReplyTarget | null = null
+  // For each reply, the callbacks that tell its responder that another one has won
   const silenced = new Map<ReplyTarget, (() => void)[]>()
   let failures = 0
   const claim = (self: ReplyTarget): boolean => {
@@ -75,11 +77,15 @@ export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
 class Replies implements ReplyTarget {
   wanted = true
   readonly #timer: Timer
+  /** The responses that have not been read yet. */
   readonly #ready: BusMessage[] = []
   #ended = false
   #failure: unknown = null
+  /** Resumes the reader, if it waits in `next`. */
   #wake: (() => void) | null = null
+  /** Resume the responders that wait in `room`. */
   #rooms: (() => void)[] = []
+  /** The callbacks of `onUnwanted`. */
   #listeners: (() => void)[] = []
 
   constructor(clock: Clock, subject: string, deadlineMs: number) {
@@ -138,6 +144,7 @@ class Replies implements ReplyTarget {
     if (this.wanted) this.#finish(null)
   }
 
+  /** @param failure null for a normal end. */
   #finish(failure: unknown): void {
     this.wanted = false
     this.#ended = true

@@ -5,13 +5,16 @@ import { assert } from '../../src/core/base/assert.ts'
 export type Listener<H> = {
   readonly pattern: string
   readonly words: readonly string[]
+  /** The name of its queue group, whose members share the messages; null if it gets all messages. */
   readonly queue: string | null
   readonly handler: H
+  /** False once it has been removed. */
   active: boolean
 }
 
 /** The listeners that get a message: all of `plain`, and one of each queue group. */
 export type Audience<H> = { readonly plain: readonly Listener<H>[]; readonly queues: readonly QueueGroup<H>[] }
+/** `turn` counts the deliveries, and so selects the member that gets the next message. */
 export type QueueGroup<H> = { readonly members: readonly Listener<H>[]; turn: number }
 
 /** The maximum number of cached subjects. The cache is also cleared whenever listeners change. */

@@ -15,7 +15,7 @@ import type { LocalNetwork, PeerClient } from './ports.ts'
 /** `skewMsMax` is how far the applicant's clock may differ from that of the hive. */
 export type Applicant = NodeOptions & Readonly<{ release: string; freeBytes: number; nowMs: number; skewMsMax: number }>
 
-/** Disk space that the spool and NATS need in addition to the replicas. */
+/** Disk space in addition to the replicas: for NATS, and for the records that wait while NATS is down (the spool). */
 const spareBytes = 64e6
 
 const refusal = (why: string): Error => new PromhiveError('CONFIG_INVALID', `cannot join: ${why}`)
@@ -96,6 +96,7 @@ export async function checkPorts(
 ): Promise<void> {
   const own = addressOf(node, introduction)
   const names = new Map(currentNodes(tableOf(introduction)).map(({ number, name }) => [number, name]))
+  // `contacts` has the address of each node
   const members = introduction.greeting.contacts.filter((contact) => introduction.alive.includes(contact.node))
 
   const check = async (member: Address, name: string): Promise<void> => {
@@ -105,6 +106,7 @@ export async function checkPorts(
         `this machine cannot reach ${name} at ${member.host}, so open TCP port ${closedThere.join(', ')} in the firewall there`,
       )
 
+    // Asks the member which ports of this machine it cannot reach
     const closedHere = await client.send(member, 'probe', own)
     if (closedHere.length > 0)
       throw temporaryRefusal(

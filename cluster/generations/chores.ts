@@ -6,6 +6,7 @@ import type { Logger } from '../../src/core/base/logger.ts'
 export class Chores {
   readonly #logger: Logger
   readonly #running = new Set<string>()
+  /** By task: the message of its last failure. */
   readonly #failures = new Map<string, string>()
 
   constructor(logger: Logger) {

@@ -87,6 +87,7 @@ function rebuildRoster(member: StoredMember, dataDirectory: string): RosterState
       `cannot use --cluster.secret-file: ${dataDirectory} belongs to a hive with external NATS servers. Start it with --cluster.nats, or start a new hive on a backup`,
     )
 
+  // A contact is a node's address with a version, which grows when the address changes
   const contacts = contactsIn(table)
   return { generation: table.nats, own: contacts.find(({ node }) => node === member.number)!, contacts }
 }
@@ -100,7 +101,10 @@ function founderRoster({ node, random }: StartDependencies): RosterState {
   }
 }
 
-/** Tries the seeds until the checks for a join pass. Null if this node may found a hive, and no member responds. */
+/**
+ * Tries the seeds until the checks for a join pass. Null if this node may found a hive, and no member responds.
+ * @param interrupted the stored roster of an earlier join that did not finish; null if there is none.
+ */
 async function untilAdmitted(
   deps: StartDependencies,
   mayFound: boolean,
@@ -137,6 +141,7 @@ async function joinerRoster(
   interrupted: RosterState | null,
 ): Promise<RosterState> {
   const { node, hiveName, release, skewMsMax, client, clock, disk, dataDirectory } = deps
+  // The member describes its hive. `dialed` tells it under which host this node has reached it
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
   const { generation, contacts } = introduction.greeting
   if (introduction.hiveName !== hiveName)

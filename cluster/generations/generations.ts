@@ -5,7 +5,7 @@
 //   roster       the current generation and the addresses of all nodes
 //   takeover     a generation that one node has chosen alone, because NATS had lost its quorum
 //   greeting     a direct request by which two nodes exchange their rosters, also while NATS is down
-//   preparation  a node's progress towards an announced generation, during which it spools its records
+//   preparation  a node's progress towards an announced generation, during which it keeps new records on its own disk
 //
 //   greetings.ts       another node has a newer generation ─┐              ┌─▶ this node's NATS server
 //   server-changes.ts  a node has joined or is draining ────┼─▶ roster.ts ─┤
@@ -74,7 +74,7 @@ export class Generations {
     return this.#roster.generation
   }
 
-  /** The URL of this node's peer port. */
+  /** The URL of this node's peer port, at which it takes the direct requests of other nodes. */
   get address(): string {
     return peerUrl(this.#roster.own)
   }
@@ -111,8 +111,10 @@ export class Generations {
     roster.merge(contactsIn(member.table()))
     member.onTableChange(() => roster.merge(contactsIn(member.table())))
 
+    // A joining node asks which of its ports this node cannot reach
     listener.handle('probe', (address) => network.closedPorts(address))
     listener.handle('introduce', ({ dialed }, from) => {
+      // `dialed` is the host under which the sender has reached this node, which may not know its own address yet
       roster.noteOwnHost(dialed)
       return this.#introduction(member, from)
     })

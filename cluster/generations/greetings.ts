@@ -24,7 +24,10 @@ export type GreetingDependencies = Readonly<{
   logger: Logger
 }>
 
-/** A conflict is a node that has the secret, but whose generation belongs to another hive. */
+/**
+ * A conflict is a node that has the secret, but whose generation belongs to another hive (`foreign`), or to the other
+ * side of a split hive (`diverged`).
+ */
 const conflictTexts = {
   foreign: (host: string) =>
     `${host} has the secret of this hive, but has founded another one: see "Two hives" in docs/hive.md`,

@@ -9,6 +9,7 @@ import type { RouteTester } from '../../src/core/ports/route-tester.ts'
 
 type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'health' | 'labels'>
 
+/** A route is a server's address together with the proxy settings by which it is reached. */
 export type EndpointSources = Readonly<{
   /** The targets of all nodes. */
   targets: () => Promise<readonly ScrapedTarget[]>
@@ -21,8 +22,8 @@ export type EndpointSources = Readonly<{
 const endpointsMax = 256
 
 /**
- * A new machine needs its own prober (such as the blackbox exporter) and node exporter on loopback. Returns null for
- * other loopback targets, which the machine does not need.
+ * Classifies a target on loopback. A new machine needs its own prober (such as the blackbox exporter) and node exporter
+ * on loopback. Returns null for other loopback targets, which the machine does not need.
  */
 function localKindOf({ scrapePool, scrapeUrl, labels }: ScrapedTarget): Endpoint['kind'] | null {
   if (isProbeUrl(scrapeUrl)) return 'prober'
@@ -39,6 +40,7 @@ export async function hiveEndpoints(sources: EndpointSources): Promise<Endpoint[
   return [...scrapedEndpoints(targets, sources), ...receivers.map((route) => endpointOf('receiver', route, sources))]
 }
 
+/** The address to test is that of the route's proxy if it has one, and otherwise that of its server. */
 function endpointOf(kind: Endpoint['kind'], route: ServerRoute, { tester }: EndpointSources): Endpoint {
   const hasProxySettings = Object.keys(route.proxy).length > 0
   return { ...(tester.proxyOf(route) ?? route.server), kind, ...(hasProxySettings && { route }) }

@@ -21,7 +21,8 @@ const otherTimeoutMs = 1_000
  */
 export async function findOriginal(stored: RosterState, client: Pick<PeerClient, 'send'>): Promise<Address | null> {
   const { own, contacts, generation } = stored
-  // The greeting is anonymous, like that of a joining node, so that no receiver takes this process for the original
+  // The greeting is anonymous, like that of a joining node, so that no receiver takes this process for the original.
+  // `unnumbered` is no node's number. The empty fields report no change of the servers, no problem and no files
   const greeting = {
     node: unnumbered,
     generation,
@@ -32,8 +33,10 @@ export async function findOriginal(stored: RosterState, client: Pick<PeerClient,
     routesDigest: '',
   }
   const greet = async (address: Address, timeoutMs: number): Promise<Greeting | null> => {
+    // With an empty `dialed`, the receiver learns nothing about its own address
     const response = await client.send(address, 'greet', { greeting, dialed: '' }, timeoutMs).catch(() => null)
     if (response === null) return null
+    // A generation, the set of nodes that run NATS, also identifies its hive, and the side of a hive that has split
     const relation = relationOf(response.greeting.generation, generation)
     const isOfOtherHive = relation === 'foreign' || relation === 'diverged'
     return isOfOtherHive ? null : response.greeting

@@ -44,7 +44,10 @@ export interface PeerListener {
   close(): void
 }
 
-/** The network as this machine sees it. `peer` stands for all three ports of a node (addresses.ts). */
+/**
+ * The network as this machine sees it. `peer` is the address of a node's peer port, and stands for all three of its
+ * ports (addresses.ts).
+ */
 export interface LocalNetwork {
   /** Whether an interface of this machine has this IP address. */
   hasAddress(host: string): boolean
@@ -57,8 +60,9 @@ export interface LocalNetwork {
 /** What a server is started with. Addresses are those of peer ports. */
 export type ServerPlan = Readonly<{
   generationId: string
+  /** The server's name in NATS. */
   name: string
-  /** Null for the only server of a generation. */
+  /** The addresses of this server and of the others; null for the only server of a generation. */
   cluster: Readonly<{ own: Address; others: readonly Address[] }> | null
 }>
 

@@ -44,6 +44,7 @@ const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port 
 export class Roster {
   onChange: () => void = () => {}
   #state: RosterState
+  /** The state that was last written to the file. */
   #saved: RosterState | null = null
   /** Whether flags set this node's address. Otherwise the node learns it from other nodes. */
   readonly #isAddressGiven: boolean
@@ -90,6 +91,7 @@ export class Roster {
       this.#change({ own: { ...own, version: remembered.version + 1 } })
 
     const known = new Map(this.others.map((one) => [one.node, one]))
+    // For an unknown node, -1 lets any version win
     const newer = contacts.filter(
       ({ node, version }) => node !== own.node && version > (known.get(node)?.version ?? -1),
     )

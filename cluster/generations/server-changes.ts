@@ -49,7 +49,8 @@ export class ServerChanges {
 
   /**
    * This node's progress towards the next generation, for its greetings; null if no change is announced. While this is
-   * set, the node spools its records. The old logs then stop growing, so that all replicas can reach their ends.
+   * set, the node keeps new records on its own disk. The old logs then stop growing, so that all replicas can reach
+   * their ends.
    */
   get preparation(): Greeting['preparation'] {
     const next = this.#announced
@@ -94,6 +95,7 @@ export class ServerChanges {
   }
 
   readonly #responds = (node: NodeId): boolean => this.#deps.greetings.of(node) !== undefined
+  /** A node's greeting has an empty `problem` if the node can run a server. */
   readonly #canRunNats = (node: NodeId): boolean => this.#deps.greetings.of(node)?.problem === ''
 
   /** The generation that the table announces, until this node has adopted it. */
@@ -137,7 +139,7 @@ export class ServerChanges {
   #mustWaitForReplicas(table: ClusterTable): boolean {
     const { member, roster } = this.#deps
 
-    // If no in-sync replica of a shard responds, the old servers may have the only copy of its newest records
+    // If no in-sync replica (`ready`) of a shard responds, the old servers may have the only copy of its newest records
     const areShardsAvailable = table.rows.every(({ ready }) => ready.some(this.#responds))
     if (!areShardsAvailable) return true
 
@@ -145,8 +147,8 @@ export class ServerChanges {
     const isServerMissing = roster.generation.servers.some(({ node }) => !this.#responds(node))
     if (isServerMissing) return false
 
-    // New logs would make learners start over. They would also drop the replicas of a draining node before the other
-    // nodes have verified that their own replicas are intact
+    // New logs would make the nodes that are building a replica (`learning`) start over. They would also drop the
+    // replicas of a draining node before the other nodes have verified that their own replicas are intact
     const isCopying = table.rows.some(({ learning }) => learning.some(this.#responds))
     const isVerifying = table.rows.some(({ verified }) => verified !== undefined)
     return isCopying || isVerifying || member.plansReplicaMoves(table)

@@ -16,6 +16,7 @@ export type StatusDependencies = Readonly<{
   changes: ServerChanges
   roster: Roster
   greetings: Greetings
+  /** The repeated tasks of this node, with their failures. */
   chores: Chores
 }>
 
@@ -43,6 +44,7 @@ export function managedStatus(status: ClusterStatus, deps: StatusDependencies): 
 
 function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: StatusDependencies): Iterable<string> {
   yield* chores.failures
+  // Nodes that have the secret, but belong to another hive
   yield* greetings.conflicts()
 
   const nodes = currentNodes(status)
@@ -68,6 +70,7 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Statu
   )
   // A node with another secret is alive, so the operator must not be advised to give it up
   const names = missing.filter((node) => !withOtherSecret.includes(node)).map(({ name }) => name)
+  // `cutOff` says that this node has no contact with the hive through NATS
   if (status.cutOff && names.length > 0)
     yield `NATS waits for ${names.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${names.join(' ')}`
 }

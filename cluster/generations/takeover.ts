@@ -34,6 +34,7 @@ export async function drainDead(dead: readonly NodeId[], deps: TakeoverDependenc
     nodes.map((node) => nodeOf(member.table(), node)?.name ?? node).join(', ')
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot give up ${namesOf(dead)}: ${why}`)
 
+  // The greetings of all nodes that respond, including this one
   const alive = await greetings.survey()
   const responding = dead.filter((node) => alive.has(node))
   if (responding.length > 0) throw refusal(`${namesOf(responding)} still responds. Drain a live node without --dead`)
@@ -62,7 +63,8 @@ export async function drainDead(dead: readonly NodeId[], deps: TakeoverDependenc
     throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
   if (roster.generation !== generation) throw refusal('NATS has just moved. Run this command again')
 
-  // Members that are down must not delay the takeover. When they return, they may cause another change
+  // Members that are down must not delay the takeover. When they return, they may cause another change.
+  // A greeting has an empty `problem` if its node can run a server
   const canRunNats = (node: NodeId): boolean => alive.get(node)?.problem === ''
   const candidates = member.table().nodes.filter(({ number }) => canRunNats(number))
   const servers = chooseServers(candidates, generation, canRunNats)

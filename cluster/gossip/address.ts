@@ -16,6 +16,7 @@ export function parseAddress(text: string, what: string): NodeAddress {
 
 /**
  * Chosen as in Alertmanager: the configured address, else the one listened on, else a private address of this machine.
+ * `bound` is the listener's real address, whose port replaces a port of 0.
  */
 export async function advertisedAddress(
   options: GossipOptions,
@@ -41,6 +42,7 @@ export async function advertisedAddress(
   return { host: '127.0.0.1', port: bound.port }
 }
 
+/** Matches 10/8, 192.168/16, 172.16/12, 100.64/10 and fc00::/7. */
 function isPrivate(address: string): boolean {
   return /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd][0-9a-f]{2}:)/i.test(
     address,

@@ -1,5 +1,6 @@
 // The queue of messages to be gossiped. Each is sent in several rounds, because packets may get lost, and those sent
 // least often go first. A message about a member replaces an earlier one about the same member.
+/** `about` is the member that the message is about, or ''. `sent` counts the rounds in which it was sent. */
 type Item = { about: string; bytes: Uint8Array; sent: number }
 
 /** The number of rounds in which each message is sent. */
@@ -35,6 +36,7 @@ export class Broadcasts {
       for (const item of tier) {
         if (item.about !== '' && this.#latest.get(item.about) !== item) continue
         const size = item.bytes.length + overhead
+        // A packet counts its messages in one byte, so it holds at most 255
         if (packets.length < packetsMax && (size > free || packet.length === 255) && packet.length > 0) {
           packets.push(packet)
           packet = []

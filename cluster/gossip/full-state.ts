@@ -5,6 +5,7 @@ import { encodeFullState, type StatePart } from '../../protocols/alertmanager/cl
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 
+/** Each of `parts` is one state. If they exceed `bytesMax`, each gets a share in proportion to its size. */
 export function fittingState(parts: readonly StatePart[], bytesMax: number, rng: Rng): Uint8Array {
   const bytes = parts.reduce((sum, { data }) => sum + data.length, 0)
   // This leaves room for each part's key and length fields.
@@ -15,6 +16,7 @@ export function fittingState(parts: readonly StatePart[], bytesMax: number, rng:
   )
 }
 
+/** As many consecutive entries as fit, from a random one on. In `data`, each entry is prefixed with its length. */
 function someOf(data: Uint8Array, bytesMax: number, rng: Rng): Uint8Array {
   const messages: Uint8Array[] = []
   splitDelimited(data, ({ whole }) => messages.push(whole))

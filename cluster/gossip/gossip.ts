@@ -1,6 +1,10 @@
 // Implements one member of a cluster that speaks HashiCorp's memberlist protocol, as Alertmanager does. It dispatches
 // incoming messages, and gossips changes to a few random members. To make up for lost messages, it regularly exchanges
 // its full state with one other member (a push-pull).
+//
+// Small messages travel in packets, and large ones over a stream, which is a connection for one exchange. The label
+// (--cluster.label) marks the messages of this cluster. Responses on a stream have none, and so pass ''. `join` marks
+// the push-pull by which a member joins.
 import {
   compoundOverhead,
   decodeMessage,
@@ -56,6 +60,7 @@ const packetBytes = 1400
 const packetsMax = 16
 /** Each round of gossip goes to this many random members, or to more if many peers are configured. */
 const fanOutMin = 3
+/** The most incoming streams that are handled at once. */
 const streamsMax = 128
 
 export class Gossip {
@@ -65,8 +70,11 @@ export class Gossip {
   readonly #prober: Prober
   readonly #broadcasts = new Broadcasts()
   readonly #fanOut: number
+  /** The timer of the next round of gossip. */
   #spreading: Timer | null = null
+  /** When the last round of gossip ran, on the monotonic clock. */
   #spreadMs = -Infinity
+  /** The timer of the next push-pull. */
   #exchanging: Timer | null = null
   #streams = 0
   #closed = false
@@ -79,6 +87,7 @@ export class Gossip {
     this.members = new Members(self, clock, rng, options.probeIntervalMs, {
       ...events,
       broadcast: (about, message) => this.#spread(about, encodeMessage(message)),
+      // Others have suspected this member, so its own health score gets one point worse
       refuted: () => this.#prober.worsen(1),
     })
     this.#prober = new Prober({
@@ -117,12 +126,14 @@ export class Gossip {
   get queued(): number {
     return this.#broadcasts.size
   }
+  /** Cuts the queue of gossip down to `most` messages, and returns the number dropped. */
   prune(most: number): number {
     return this.#broadcasts.prune(most)
   }
 
   /** Spreads a change that fits into a packet. */
   spread(data: Uint8Array): void {
+    // With '', the message is about no member, and replaces no earlier one
     this.#spread('', encodeMessage({ kind: 'user', data }))
   }
   #spread(about: string, message: Uint8Array): void {
@@ -140,6 +151,7 @@ export class Gossip {
       // The label has a header of 2 bytes. The checksum and the header of a compound message take 7 more.
       const label = options.label === '' ? 0 : options.label.length + 2
       const packets = this.#broadcasts.take(packetsMax, packetBytes - label - 7, compoundOverhead)
+      // Members that were just declared dead get the messages too, so that they can refute that
       const receivers = [...this.members.others(this.#fanOut), ...this.members.lateDead()]
       for (const packet of packets) for (const { address } of receivers) this.#send(packet, address)
       if (this.#broadcasts.size > 0) this.#scheduleSpread()

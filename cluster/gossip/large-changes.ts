@@ -21,12 +21,14 @@ export class LargeChanges {
   #waitingBytes = 0
   #running = false
 
+  /** @param key names the state whose changes are sent, such as the silences. */
   constructor(key: string, gossip: Gossip, clock: Clock, logger: Logger, metrics: GossipMetrics) {
     this.#key = key
     this.#gossip = gossip
     this.#clock = clock
     this.#logger = logger
     this.#metrics = metrics
+    // Creates the series, so that they exist before the first change
     for (const metric of [metrics.largeSent, metrics.largeFailed, metrics.largeDropped]) metric.labels(key)
     metrics.largeSeconds.labels(key)
   }
@@ -41,6 +43,7 @@ export class LargeChanges {
   async #run(): Promise<void> {
     this.#running = true
     while (this.#waiting.length > 0) {
+      // Takes as many changes as fit into one message, but at least one
       let bytes = 0
       let count = 0
       while (count < this.#waiting.length && (count === 0 || bytes + this.#waiting[count]!.length <= messageBytesMax))

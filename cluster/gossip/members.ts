@@ -40,10 +40,13 @@ export interface MemberEvents {
 type Entry = {
   name: string
   address: NodeAddress
+  /** memberlist's metadata of the member, which is only stored and passed on. */
   meta: Uint8Array
+  /** The versions of the protocol that the member speaks. */
   versions: Uint8Array
   incarnation: number
   state: NodeState
+  /** When `state` last changed, on the monotonic clock. */
   changedMs: number
   suspicion: Suspicion | null
 }
@@ -115,6 +118,7 @@ export class Members {
       (entry) =>
         entry !== this.#self && entry.name !== but && (which === 'alive' ? entry.state === 'alive' : isLive(entry)),
     )
+    // Shuffles only as many places as are returned
     for (let i = 0; i < Math.min(most, wanted.length - 1); i++) {
       const j = i + this.#rng.below(wanted.length - i)
       ;[wanted[i], wanted[j]] = [wanted[j]!, wanted[i]!]
@@ -128,7 +132,7 @@ export class Members {
       ({ state, changedMs }) => state === 'dead' && nowMs - changedMs <= deadMs,
     )
   }
-  /** All known members, for a push-pull. */
+  /** All known members, for an exchange of the full state (a push-pull). */
   entries(): NodeEntry[] {
     return Array.from(this.#entries.values(), ({ name, address, meta, incarnation, state, versions: vsn }) => ({
       name,
@@ -213,6 +217,7 @@ export class Members {
     entry.incarnation = message.incarnation
     this.#become(entry, 'suspect')
     const count = this.#entries.size
+    // Two confirmations are expected, unless there are fewer than two members besides this one and the suspect
     const wanted = count - 2 < suspicionMult - 2 ? 0 : suspicionMult - 2
     const leastMs = suspicionMult * Math.max(1, Math.log10(count)) * this.#probeIntervalMs
     entry.suspicion = {
@@ -253,6 +258,7 @@ export class Members {
     if (entry === this.#self) return this.#leaving ? undefined : this.#refute(message.incarnation)
     this.#events.broadcast(entry.name, message)
     entry.incarnation = message.incarnation
+    // A member that declares itself dead has left on purpose
     this.#become(entry, message.from === message.node ? 'left' : 'dead')
     this.#events.gone(entry)
   }

@@ -25,8 +25,10 @@ export type GossipMetrics = Readonly<{
 
 /** Read when metrics are gathered. */
 export type GossipGauges = Readonly<{
+  /** This peer's name. */
   name: string
   members: () => number
+  /** The number of peers that are missing from the cluster. */
   failed: () => number
   position: () => number
   health: () => number
@@ -54,6 +56,7 @@ export function gossipGauges(metrics: MetricsRegistry, gauges: GossipGauges): vo
     "Health score of the cluster. Lower values are better and zero means 'totally healthy'.",
   )
   const queued = metrics.gauge(`${cluster}_messages_queued`, 'Number of cluster messages which are queued.')
+  // The collector only refreshes the gauges, and has no families of its own
   metrics.collect(() => {
     members.set(gauges.members())
     failed.set(gauges.failed())
@@ -117,6 +120,7 @@ export function gossipMetrics(metrics: MetricsRegistry, gauges: GossipGauges): G
       ['key'],
     ),
   }
+  // Creates the series, so that they exist before the first message
   for (const type of ['full_state', 'update'])
     for (const metric of [made.received, made.receivedBytes, made.sent, made.sentBytes]) metric.labels(type)
   return made

@@ -87,6 +87,7 @@ export class GossipPeer {
   missing(): string[] {
     return this.#reconnector.missing()
   }
+  /** The number of live members whose names sort before this one's. */
   position(): number {
     return Math.max(
       0,
@@ -171,6 +172,8 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       // `encode` and `merge` serve the exchange of all states, and `message` receives a single change
       payload: {
         encode() {
+          // Cuts the states down to the size that peers accept. Transient states are unknown to Prometheus'
+          // Alertmanager, and are left out
           const all = fittingState(
             states
               .filter(({ isTransient }) => isTransient !== true)

@@ -25,11 +25,13 @@ export type ProberOptions = Readonly<{
   send: (messages: readonly Message[], to: NodeAddress) => void
   /** Pings a member over a stream; resolves with whether it answered. */
   requestByStream: (ping: PingMessage, to: NodeAddress, timeoutMs: number) => Promise<boolean>
+  /** Reports the round trip of a direct ping. */
   answered: (name: string, seconds: number) => void
 }>
 
 type PendingProbe = { ack: () => void; nack: () => void }
 
+/** How many other members are asked for an indirect ping. */
 const helpersMax = 3
 /** At the worst, a probe takes eight times the interval. */
 const healthMax = 7
@@ -38,8 +40,10 @@ export class Prober {
   /** The health score, where 0 is healthy. Each point adds one interval to the time that a probe waits. */
   health = 0
   readonly #options: ProberOptions
+  /** The pings that wait for an ack, by their sequence numbers. */
   readonly #asked = new Map<number, PendingProbe>()
   #sequence = 0
+  /** The members that have yet to be probed in this round. */
   #order: string[] = []
   #timer: Timer | null = null
   #closed = false
@@ -70,6 +74,7 @@ export class Prober {
   /** Probes the next member. Each one has its turn once a round, in a new random order. */
   async #probeNext(): Promise<void> {
     const { members } = this.#options
+    // If the round is over, the second attempt takes a member from a new one
     for (let attempt = 0; attempt < 2; attempt++) {
       for (let name = this.#order.pop(); name !== undefined; name = this.#order.pop()) {
         const member = members.find(name)
@@ -129,6 +134,7 @@ export class Prober {
   }
 
   onResponse({ kind, sequence }: AckMessage): void {
+    // Calls the waiting probe's `ack` or `nack`
     this.#asked.get(sequence)?.[kind]()
   }
 

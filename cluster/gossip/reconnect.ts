@@ -29,6 +29,7 @@ export class Reconnector {
   readonly #gone = new Map<string, MemberNode & Readonly<{ sinceMs: number }>>()
   /** Configured addresses that lead back to this peer. */
   readonly #own = new Set<string>()
+  /** The configured peers that the last attempt could not resolve or join. */
   #missing: readonly string[] = []
   #timer: Timer | null = null
   #closed = false
@@ -101,6 +102,7 @@ export class Reconnector {
           await this.#gossip.exchange(address, { join: true })
           joined++
           this.#metrics[wasHere ? 'reconnections' : 'refreshes'].inc()
+          // An address that responds without becoming a member may be another address of this peer
           if (!this.#live().has(text) && (await this.#isSelf(address))) this.#own.add(text)
         } catch (thrown) {
           missing.push(text)
@@ -125,6 +127,7 @@ export class Reconnector {
     return (await late).map((address) => ({ host: address, port }))
   }
 
+  /** Resolves to whether the member at an address has this name. Rejects if nothing responds. */
   #ping(name: string, address: NodeAddress): Promise<boolean> {
     const { self } = this.#gossip
     const ping = { kind: 'ping', sequence: 0, node: name, source: self.address, sourceNode: self.name } as const
@@ -134,6 +137,9 @@ export class Reconnector {
     return this.#ping(this.#gossip.self.name, address).catch(() => false)
   }
 
+  /**
+   * Tries to rejoin the lost members, and forgets those that are gone for too long or whose address has a new owner.
+   */
   async #findGone(): Promise<void> {
     const { reconnectTimeoutMs, reconnectIntervalMs } = this.#options
     if (reconnectIntervalMs === 0) return

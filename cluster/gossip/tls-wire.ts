@@ -22,6 +22,7 @@ export async function openTlsWire(
   registry: MetricsRegistry,
 ): Promise<Wire> {
   const metrics = tlsMetrics(registry)
+  // The incoming connections that are being read for frames
   const open = new Set<Stream>()
   const receive = async (stream: Stream): Promise<void> => {
     open.add(stream)
@@ -33,6 +34,7 @@ export async function openTlsWire(
         bytes = bytes.length === 0 ? part : Buffer.concat([bytes, part])
         for (let next = decodeTlsFrame(bytes); next !== null; next = decodeTlsFrame(bytes)) {
           bytes = bytes.subarray(next.end)
+          // This frame says that the rest of the connection is a stream
           if (next.frame.kind === 'stream') {
             metrics.streamsReceived.inc()
             return events.stream(withHead(stream, bytes))
@@ -51,6 +53,7 @@ export async function openTlsWire(
   }
   const listener = await sockets.listen(at, (stream) => void receive(stream), tls.server)
   const from = printAddress(listener.address)
+  // By address: the connection for the packets to that member
   const lines = new Map<string, PacketConnection>()
   const connect = (to: NodeAddress, timeoutMs: number): Promise<Stream> =>
     sockets.connect({ ...to, timeoutMs, tls: tls.client })

@@ -43,7 +43,7 @@ export async function openPlainWire(sockets: Sockets, at: NodeAddress, events: W
 }
 
 /**
- * Reads one message of a stream.
+ * Reads one message of a stream. `label` is the cluster's label that must precede it, or '' for none.
  * @throws PromhiveError UNAVAILABLE if the stream ends before the message does; also DECODE, TOO_LARGE or QUERY_TIMEOUT
  */
 export function readMessage(stream: Stream, label: string, clock: Clock, timeoutMs: number): Promise<StreamMessage> {

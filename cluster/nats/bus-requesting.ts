@@ -33,6 +33,7 @@ export function requestingSide(link: NatsLink, names: HiveNames, processId: stri
   const pending = new Map<string, PendingRequest>()
   let requestCount = 0
 
+  // `taken` is the number of messages to acknowledge, and 0 cancels. A null `responder` addresses all responders
   const sendOrder = (requestId: string, responder: string | null, taken: number): void => {
     // A responder's id is ‹processId›/‹number›
     const to = responder === null ? 'all' : responder.slice(0, responder.indexOf('/'))
@@ -43,6 +44,7 @@ export function requestingSide(link: NatsLink, names: HiveNames, processId: stri
   /** Acknowledges in batches, and only while the reader has room, so that a slow reader slows the responder down. */
   const acknowledge = async (requestId: string, request: PendingRequest): Promise<void> => {
     await request.target.room()
+    // A responder waits once `windowMessages` are unacknowledged, so a quarter of that is acknowledged at a time
     request.unacked++
     if (request.unacked < windowMessages / 4 || !pending.has(requestId)) return
 
@@ -53,6 +55,8 @@ export function requestingSide(link: NatsLink, names: HiveNames, processId: stri
   /** Passes a message of the chosen responder on to the requester. */
   const accept = (requestId: string, request: PendingRequest, response: Reply | ResponsePart): void => {
     const { target, parts } = request
+    // A `part` is a slice of a large response, and an `answer` a whole one. Either must not interrupt an incomplete
+    // response
     const lacksPart = response.kind === 'part' ? !parts.follows(response) : parts.isWaiting
     if (lacksPart)
       return target.fail(new PromhiveError('UNAVAILABLE', 'cannot read a response: NATS has dropped a part of it'))

@@ -18,6 +18,8 @@ export function respondingSide(link: NatsLink, names: HiveNames, processId: stri
     const order = unpack<Order>(message)?.value
     if (order === undefined) return
 
+    // `question` is the request's id, and a null `responder` addresses all. `taken` messages are acknowledged, and 0
+    // cancels
     for (const [id, responder] of active.get(order.question) ?? []) {
       if (order.responder !== null && order.responder !== id) continue
       if (order.taken > 0) responder.acknowledge(order.taken)
@@ -34,6 +36,7 @@ export function respondingSide(link: NatsLink, names: HiveNames, processId: stri
       if (ofRequest.size === 0) active.delete(requestId)
     }
 
+    // `isSingle` says that the request takes only one response
     const responder = new Responder(id, isSingle(requestId), (reply) => publishReply(replySubject, reply), onClose)
     ofRequest.set(id, responder)
     active.set(requestId, ofRequest)

@@ -10,7 +10,9 @@ import { partsOf, type PartJoiner, type ResponsePart } from './response-parts.ts
 
 const codec = msgpackCodec({ sharesObjects: true })
 
-/** Whether a request takes only one response, rather than a stream of them. */
+/**
+ * Whether a request takes only one response, rather than a stream of them. Its id is ‹process›.‹one or many›.‹number›.
+ */
 export const isSingle = (requestId: string): boolean => requestId.includes('.one.')
 
 /**
@@ -22,7 +24,10 @@ export type Order = Readonly<{ question: string; responder: string | null; taken
 /** @param to the id of a process, or `all`. */
 export const orderSubject = (names: HiveNames, to: string): string => `${names.root}.order.${to}`
 
-/** Returns the response after its last part, and null before. */
+/**
+ * Adds one part of a response that is too large for a NATS message. Returns the response after its last part, and null
+ * before.
+ */
 export function joinParts(parts: PartJoiner, part: ResponsePart): BusMessage | null {
   const encoded = parts.add(part)
   return encoded === null ? null : (codec.unpack(encoded) as BusMessage)

@@ -39,6 +39,7 @@ export function clientOptions(options: NatsOptions): ConnectOptions {
 
 /** For servers that the hive runs itself: always TLS, and only the given addresses, in their order of preference. */
 function managedConnection(managed: ManagedServers) {
+  // The certificate changes whenever the hive replaces its servers, so it is read for each connection
   const tlsSettings = () => new TlsSource(managed.current().tls, new CredentialFiles()).current().options
   return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }
 }

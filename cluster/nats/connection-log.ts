@@ -11,7 +11,7 @@ export type ConnectionLogDependencies = Readonly<{
   logger: Logger
 }>
 
-/** New servers are empty, and start within seconds. */
+/** A move that takes longer is logged as a lost connection. New servers are empty, and start within seconds. */
 export const moveMsMax = 15_000
 /** The most reasons for failed reconnections that are logged during one outage. */
 const reasonsMax = 20

@@ -60,6 +60,10 @@ export function credentialsOfFile(path: string): NatsCredentials {
   }
 }
 
+/**
+ * Returns a function that reads the file again, and falls back on the last contents that matched `pattern`. Throws if
+ * the first read fails.
+ */
 function rereadable(path: string, what: string, pattern: RegExp): () => string {
   const read = (): string => {
     const text = decodeText(readFileSync(path))

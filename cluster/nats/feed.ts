@@ -33,6 +33,10 @@ export type FeedOptions = Readonly<{
   /** Offset of the newest record that is known to be stored. */
   end: () => number
   handler: (record: LogRecord) => void
+  /**
+   * Called when the feed ends by itself: NATS has lost records (`regressed`), trimmed the next one (`truncated`), or it
+   * is corrupt.
+   */
   failed: (why: LogReadFailure) => void
   /** Resolves when the reader has room for more. Default: immediately. */
   room?: () => Promise<void>
@@ -44,6 +48,7 @@ export type FeedOptions = Readonly<{
  */
 const missingMsMin = 1500
 const missingMsMax = 20_000
+/** The pauses between attempts to create a consumer. The last one repeats. */
 const retryMs = [50, 100, 200, 400, 800, 1600] as const
 
 export class Feed {
@@ -178,7 +183,7 @@ export class Feed {
     else link.options.logger.debug({ stream, why }, 'Cannot read a stream yet')
   }
 
-  /** Begins to pull from a consumer that NATS has just created. */
+  /** Begins to pull from a consumer that NATS has just created, and for which `backlog` records are waiting. */
   #consume(name: string, backlog: number): void {
     const { link, inbox, stream, room } = this.#options
     this.#consumer = new PullConsumer({

@@ -15,6 +15,7 @@ export class FullStorage {
   #connection: NatsConnection | null = null
   #reason = ''
   #rejectedAtMs = -Infinity
+  /** When this node last notified the others. */
   #notifiedAtMs = -Infinity
 
   constructor(subject: string, clock: Clock) {
@@ -27,6 +28,7 @@ export class FullStorage {
     return this.#clock.monotonicMs() - this.#rejectedAtMs < expiryMs ? this.#reason : null
   }
 
+  /** Begins to send and receive the notifications. To be called with the first connection. */
   attach(connection: NatsConnection, subscribe: (subject: string, receive: (message: Msg) => void) => void): void {
     this.#connection = connection
     subscribe(this.#subject, (message) => this.#record(message.string()))

@@ -31,7 +31,8 @@ export interface NatsHive {
   readonly table: Table
   /**
    * Opens the streams of the hive that the table names.
-   * @param scope keeps them apart from those of other hives of the same name (`scopeOf` in cluster-table.ts).
+   * @param scope the hive's id, which keeps them apart from those of other hives of the same name (`scopeOf` in
+   * cluster-table.ts).
    */
   streamsOf(scope: string): Promise<HiveStreams>
   /** Responds to the requests of other programs. Returns the function that ends this. */
@@ -43,8 +44,8 @@ export interface NatsHive {
 
 /**
  * @param process letters and digits that identify this process; they must differ even after a restart of the same node.
- * @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the
- * message.
+ * @throws PromhiveError UNAVAILABLE (unless `options.patient` allows a start without NATS) or CONFIG_INVALID, with
+ * instructions in the message.
  */
 export async function openNatsHive(options: NatsOptions, process: string): Promise<NatsHive> {
   const names = hiveNames(options.hive)
@@ -77,6 +78,7 @@ async function openStreams(link: NatsLink, names: HiveNames, counts: NatsCounts)
   const config = { subjects: [names.sentSubject('*')], discard: DiscardPolicy.Old, max_msgs_per_subject: 1 }
   return {
     log: await openNatsLog(link, names, counts),
+    // `isShared` says that all shards share the stream, so that versions are compared per subject
     sent: (shard) =>
       lastMessage(link, streams, {
         what: 'how far remote write has come',

@@ -45,6 +45,7 @@ export function lastMessage(
         throw unavailableError(`read ${what}`, thrown)
       }
     },
+    // Returns the new version, or null if another writer was faster. `expected` is 0 if there is no value yet
     async write(value, expected) {
       const copy = value.slice()
       const unknownOutcome = (thrown: unknown): PromhiveError =>
@@ -58,6 +59,7 @@ export function lastMessage(
         throw unknownOutcome(thrown)
       })
       if (response === null) {
+        // The stream may be gone, so the next write checks that it exists
         streams.forget(stream)
         throw unknownOutcome('no NATS server leads its stream at the moment')
       }

@@ -57,6 +57,7 @@ export class NatsLink {
   #isDistant = false
   connected = false
   #closed = false
+  /** Chooses the server of the next reconnection, when this node leaves a slow one. */
   #serverChoice: ServerChoice | null = null
   /**
    * Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages.

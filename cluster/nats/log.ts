@@ -38,7 +38,8 @@ class NatsLog implements SharedLog {
   /** The first and last offset of each log as far as this node knows, and whether the log has lost records. */
   readonly #ends = new SharedEnds()
   /**
-   * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
+   * Shards whose log is known to have existed, from a call of `expect`. If such a stream is missing, only `restart`
+   * creates it again.
    */
   readonly #createdBefore = new Set<ShardId>()
   readonly #appendsInFlight = new Set<Promise<unknown>>()
@@ -84,6 +85,7 @@ class NatsLog implements SharedLog {
     if (record.length > bytesMax) return refuse({ kind: 'tooBig', bytesMax })
     if (this.#closed) return refuse({ kind: 'unavailable', why: 'the log is closed' })
     if (!this.#link.connected) return refuse({ kind: 'unavailable', why: 'there is no connection to NATS' })
+    // The hive is about to replace its own NATS servers, so their logs must not grow
     if (this.#link.options.managed?.isRetiring() === true)
       return refuse({ kind: 'unavailable', why: 'NATS is moving to other nodes' })
 
@@ -124,6 +126,7 @@ class NatsLog implements SharedLog {
     const { seq, error } = response
     if (seq !== undefined && error === undefined) {
       this.#resumed.noteAppend(shard, seq)
+      // The outcome is `ok`, or `ambiguous` if the offset was used before
       return this.#ends.noteAppend(shard, seq, highestDurable)
     }
     const why = error?.description ?? 'the response of NATS cannot be read'
@@ -145,6 +148,7 @@ class NatsLog implements SharedLog {
 
   async refresh(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
     const state = await this.#streams.state(this.#names.logStream(shard))
+    // A missing stream counts as an empty log
     return this.#ends.update(
       shard,
       state === null ? { first: 1, end: 0 } : { first: Math.max(1, state.first_seq), end: state.last_seq },
@@ -167,11 +171,13 @@ class NatsLog implements SharedLog {
     void this.#link.leaveServer(name)
   }
 
+  /** Declares that a shard's log has been created, and begins at `first` or later. */
   expect(shard: ShardId, first: Offset): void {
     this.#createdBefore.add(shard)
     this.#ends.setLogStart(shard, first)
   }
 
+  /** Continues a log that is missing or has lost records at offset `first`, and drops the older records. */
   async restart(shard: ShardId, first: Offset): Promise<void> {
     await this.#ensureStream(shard, { mayCreate: true })
     const { end } = await this.refresh(shard)

@@ -16,6 +16,7 @@ export class NatsCounts {
     })
   }
 
+  /** Counts an append, and returns its outcome unchanged. */
   count(outcome: AppendOutcome): AppendOutcome {
     this.appends[outcome.kind]++
     return outcome

@@ -26,6 +26,7 @@ export interface HiveNames {
   logStream(shard: ShardId): string
   /** The shard in a stream's name, null for other streams. */
   shardOf(stream: string): number | null
+  /** On it, a node announces that it has appended to logs after a pause. */
   readonly resumedSubject: string
   readonly tableSubject: string
   readonly tableStream: string
@@ -33,6 +34,7 @@ export interface HiveNames {
   sentSubject(shard: number | '*'): string
   readonly sentStream: string
   readonly fullSubject: string
+  /** The prefix of the subjects of messages between nodes. `reply` and `inbox` are prefixes too. */
   readonly bus: string
   readonly reply: string
   readonly inbox: string

@@ -65,6 +65,7 @@ function diagnoseNetwork({ thrown, message, systemCode }: Failure, { tls }: Nats
       `no response in time; ${hint}a firewall may block the connection, or another program uses this port`,
     )
   }
+  // This is the client's message if the server closes the connection before its greeting
   if (/provided an undefined error/.test(message))
     return temporary(
       `the server closed the connection without a greeting${tls === null ? '; if it has handshake_first, use a tls:// address' : ''}`,

@@ -1,5 +1,6 @@
-// Pulls batches of records from one JetStream consumer, for a feed (feed.ts). It keeps one pull request open, so that
-// new records arrive immediately, and tells the feed when the consumer must be replaced.
+// Pulls batches of records from one JetStream consumer, for a feed (feed.ts), which reads one shard's log in order. It
+// keeps one pull request open, so that new records arrive immediately, and tells the feed when the consumer must be
+// replaced.
 //
 // NATS sends heartbeats on the open request, unless the log is idle. Writers announce the end of such a pause
 // (resumed-logs.ts), so a feed whose consumer has died meanwhile notices that it lacks a record.
@@ -93,6 +94,7 @@ export class PullConsumer {
     this.#releasePermit()
   }
 
+  /** Notes a writer's announcement that the record at this offset is stored. */
   noteAppend(offset: number): void {
     this.#announcedOffset = Math.max(this.#announcedOffset, offset)
   }

@@ -5,6 +5,7 @@ import { PromhiveError, type ErrorCode } from '../../src/core/base/errors.ts'
 import type { BusMessage } from '../ports.ts'
 import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 
+/** `from` is the responder's id. An `answer` is one response, and `end` or `fail` finishes the request. */
 export type Reply =
   | Readonly<{ from: string; kind: 'answer'; body: unknown }>
   | Readonly<{ from: string; kind: 'end' }>
@@ -24,6 +25,7 @@ export class Responder implements ReplyTarget {
   /** Whether the request takes only one response, rather than a stream of them. */
   readonly #single: boolean
   readonly #onClose: () => void
+  /** The number of sent messages that the requester has not read yet. From `windowMessages` on, `room` waits. */
   #unacked = 0
   readonly #waitingForRoom: (() => void)[] = []
   readonly #closeListeners: (() => void)[] = []

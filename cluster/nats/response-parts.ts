@@ -8,8 +8,9 @@ export const responseBytesMax = 32 << 20
 const envelopeBytes = 512
 
 /**
- * `position` and `total` count bytes of the encoded response. `code` and `message` are only for releases up to 0.1,
- * which treat a reply of an unknown kind as a failure, and report these two fields as its cause.
+ * `from` is the responder's id. `position` and `total` count bytes of the encoded response. `code` and `message` are
+ * only for releases up to 0.1, which treat a reply of an unknown kind as a failure, and report these two fields as its
+ * cause.
  */
 export type ResponsePart = Readonly<{
   from: string

@@ -14,8 +14,9 @@ export class ResumedLogs {
   readonly stop: () => void
   readonly #link: NatsLink
   readonly #subject: string
-  /** By shard: this node's last append, and its first one after a pause. */
+  /** By shard: the times of this node's last append, and of its first one after a pause. */
   readonly #times: { lastMs: number; resumedMs: number }[] = []
+  /** By shard: the newest offset that has yet to be announced. */
   readonly #unsent = new Map<ShardId, Offset>()
 
   /** @param onAppend gets the announcements of all nodes. */

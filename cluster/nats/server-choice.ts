@@ -34,6 +34,7 @@ export class ServerChoice {
     return true
   }
 
+  /** Resolves to the address if a server other than the named one accepts this node there. Otherwise rejects. */
   async #tryOther(address: string, name: string): Promise<string> {
     const found = await this.#nameAt(address)
     if (found === name) throw new Error(`${address} is the server that is being left`)

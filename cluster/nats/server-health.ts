@@ -18,7 +18,7 @@ export type ServerHealthDependencies = Readonly<{
   streams: () => readonly string[]
   /** Null without a response. */
   info: (stream: string) => Promise<StreamInfo | null>
-  /** The addresses that the cluster announces to its clients. */
+  /** The addresses of the servers, which show whether several run on one machine. */
   addresses: () => readonly string[]
   clock: Clock
   logger: Logger
@@ -49,6 +49,7 @@ const worstFirst = ['missing', 'behind', 'current'] as const
 export class ServerHealth {
   readonly stop: () => void
   readonly #deps: ServerHealthDependencies
+  /** By the name of the stream. */
   readonly #views = new Map<string, StreamView>()
   #polls = 0
   #isPolling = false
@@ -65,6 +66,7 @@ export class ServerHealth {
     const recent = views.filter(({ isOutdated }) => !isOutdated)
     const all = (recent.length > 0 ? recent : views).flatMap(({ servers }) => servers)
     all.sort((a, b) => compareText(a.name, b.name) || worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state))
+    // Keeps the first entry of each server, which is its worst state
     return all.filter(({ name }, i) => name !== all[i - 1]?.name)
   }
 
@@ -112,6 +114,7 @@ export class ServerHealth {
     if (this.#isPolling) return
     const before = this.servers
     const streams = this.#deps.streams()
+    // The streams are divided into groups of `streamsPerPoll`, and this is the group whose turn it is
     const turn = this.#polls++ % Math.ceil(streams.length / streamsPerPoll)
     const due = streams.filter(
       (name, i) => Math.floor(i / streamsPerPoll) === turn || !isHealthy(this.#views.get(name)),

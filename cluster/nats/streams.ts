@@ -187,6 +187,7 @@ export class Streams {
         { stream: name, replicas },
         thrown,
       )
+    // Tells the other nodes if the cause is a lack of storage
     this.#link.fullStorage.noteRejection(messageOf(thrown))
     throw unavailableError(`make the stream ${name}`, thrown)
   }

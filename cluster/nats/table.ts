@@ -23,6 +23,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     isShared: false,
   })
   const changeSubject = `${names.root}.news.table`
+  // `delivered` is the value that a watcher got last
   const watchers = new Set<{ delivered: TableValue | null; handler: (value: TableValue) => void }>()
   let timer: Timer | null = null
   let isPolling = false
@@ -63,6 +64,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
 
   const pollLater = (): void => {
     timer?.cancel()
+    // Polls fall on whole seconds, to share a wake-up with other timers
     timer = link.options.clock.after(untilSecond(link.options.clock, pollMs), poll)
   }
 

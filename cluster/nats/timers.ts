@@ -12,7 +12,7 @@ export const distantRoundTripMs = requestMs / 2
 export const distantRequestMs = 3_000
 /** For how long an unanswered request is retried. */
 export const requestRetryMsMax = 4_000
-/** A server with a slow disk responds only between two syncs. */
+/** The timeout of requests that must outlast a slow disk, because such a server responds only between two syncs. */
 export const slowServerMs = 10_000
 
 assert(distantRequestMs < requestRetryMsMax, 'a request to a distant server must get a second attempt')
@@ -34,7 +34,10 @@ export const pullExpiryMs = 30_000
 export const idleMs = 20_000
 /** A writer considers a log idle a little earlier, because its measure of a pause differs from that of the readers. */
 export const writerIdleMs = 0.8 * idleMs
-/** The only sign of life of an idle consumer is the message that its pull request has expired. */
+/**
+ * An idle consumer is replaced after this long a silence. Its only sign of life is the message that its pull request
+ * has expired.
+ */
 export const idleConsumerSilenceMsMax = pullExpiryMs + consumerSilenceMsMax
 
 assert(idleMs < pullExpiryMs, 'the heartbeats must end after the first pull request that brings no record')

@@ -36,6 +36,7 @@ export type ConnectOptions = ConnectionOptions &
   Readonly<{
     servers: string[]
     timeout: number
+    /** Returns the current certificates and TLS options. It is called for each handshake. */
     tlsSettings: () => TlsConnect
     isTlsFirst?: boolean
     /** Chooses the server for an attempt to reconnect. Without it, the client may begin with the same one. */
@@ -58,6 +59,7 @@ export async function connectToNats(
   const tried = new Set<string>()
   const failures: Error[] = []
   let isEstablished = false
+  // Whether the first connection has tried all servers
   let isExhausted = false
   // The client calls this to choose the server for each attempt. Null leaves the choice to the client, and an exception
   // ends the attempts.
@@ -102,6 +104,7 @@ class Transport extends NodeTransport {
   /** The certificate must be valid for one of these names. */
   #names: readonly string[] = []
   #certificateError: ClientCertificateError | null = null
+  /** Aborts the sockets that are still being opened when the attempt ends. */
   readonly #abandoned = new AbortController()
 
   override connect(server: Server, options: TransportOptions): Promise<void> {

@@ -1,9 +1,10 @@
 // Improves the placement once all shards have their replicas (plan-shards.ts). Each improvement returns the table's
 // rows, as the same array if it finds nothing to do.
 //
-// In a shard's row, `ready` lists the nodes with in-sync replicas, the leader first, and `learning` the learners. To
-// move a replica, these functions only add a learner. When that has caught up, a later step of planning removes the
-// replica that `hosts.mostDispensable` chooses.
+// In a shard's row, `ready` lists the nodes with in-sync replicas, the leader first, and `learning` the learners, which
+// are building one. `hosts` are the nodes that may hold replicas, and `hosts.placeFor` chooses the best of them for one
+// more. To move a replica, these functions only add a learner. When that has caught up, a later step of planning
+// removes the replica that `hosts.mostDispensable` chooses.
 import type { TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { Hosts } from './hosts.ts'
@@ -41,6 +42,7 @@ export function relieveNodeNearLimit(rows: readonly TableRow[], hosts: Hosts): r
   return rows
 }
 
+/** The row with this node as its leader. */
 export function ledBy(row: TableRow, leader: NodeId): TableRow {
   return { ...row, ready: [leader, ...row.ready.filter((node) => node !== leader)] }
 }
@@ -62,6 +64,7 @@ export function balanceLeaders(
     for (const [shard, row] of balanced.entries()) {
       const { ready } = row
       const leader = ready[0]!
+      // A replica that is marked as lost has been down for long, and lacks newer samples
       const candidates = ready.filter((node) => mayLead(node) && !isMarkedLost(row, node))
       const next = candidates.reduce((least, node) => (count(node) < count(least) ? node : least), leader)
       if (count(leader) - count(next) < 2) continue
@@ -83,7 +86,8 @@ export function balanceReplicas(rows: readonly TableRow[], hosts: Hosts): readon
   const replicaCount = (node: NodeId): number => hosts.replicaCountOf(node) - (plannedRemovals.get(node) ?? 0)
 
   // A move needs a receiver that stays well below its retention limit. Failing that, the receiver must stay less full
-  // than the giver. That test is valid only for the giver's first move, because `fillOf` ignores planned removals.
+  // than the giver. That test is valid only for the giver's first move, because `fillOf`, the used fraction of a node's
+  // retention limit, ignores planned removals.
   const hasRoomForMove = (shard: ShardId, from: NodeId, to: NodeId): boolean =>
     hosts.hasAmpleRoom(shard, to) || (!plannedRemovals.has(from) && hosts.fillOf(to, shard) < hosts.fillOf(from))
 

@@ -1,6 +1,10 @@
 // Decides which replicas fit on a node, from the sizes that all nodes report in their heartbeats. A node that passes
 // its retention size makes the whole hive delete its oldest blocks, so a copy or a split that does not fit would cost
 // history.
+//
+// A report lists each of a node's replicas as [shard, bytes, splitBytes], and its `limitBytes` is the retention size,
+// or 0 for none. A foreign block, such as one that Prometheus wrote, has series of all shards, and each replica imports
+// its own part.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
 import type { DiskReport } from '../../protocols/bus/heartbeat.ts'
@@ -47,7 +51,7 @@ export class DiskSpace {
       const report = reportOf(number)
       if (report === undefined) continue
 
-      // Only an in-sync replica shows a shard's full size. The others are still growing.
+      // Only an in-sync replica (`ready`) shows a shard's full size. The others are still growing.
       const inSync = report.replicas.filter(([shard]) => table.rows[shard]?.ready.includes(number))
       this.#reports.set(number, { report, sizes: new Map(inSync.map(([shard, bytes]) => [shard, bytes])) })
 
@@ -88,7 +92,10 @@ export class DiskSpace {
     return (this.#reports.get(node)?.report.freeBytes ?? Infinity) < freeBytesMin
   }
 
-  /** Whether a node has room for the split that creates `child`, and for those that have happened since its report. */
+  /**
+   * Whether a node has room for the split that creates the shard `child`, and for those that have happened since its
+   * report.
+   */
   fitsSplit(node: NodeId, child: ShardId): boolean {
     const report = this.#reports.get(node)?.report
     if (report === undefined) return true

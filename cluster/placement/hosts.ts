@@ -16,8 +16,12 @@ type Load = {
   /** The number of replicas, including those that the node is still building. `learning` counts only the latter. */
   replicas: number
   learning: number
+  /** The size of these replicas. */
   bytes: number
-  /** The size after the pending imports of foreign blocks. */
+  /**
+   * The size after the pending imports: the shards have yet to take their series from blocks such as those of a
+   * Prometheus.
+   */
   finalBytes: number
 }
 
@@ -27,7 +31,7 @@ export class Hosts {
   readonly #zones: ReadonlyMap<NodeId, string>
   readonly #space: DiskSpace
 
-  /** @param isNotLost false for lost nodes, whose replicas are being replaced. */
+  /** @param isNotLost false for nodes that have been down for so long that their replicas are being replaced. */
   constructor({ nodes, rows }: ClusterTable, isNotLost: (node: NodeId) => boolean, space: DiskSpace) {
     this.all = nodes.filter(({ number, state }) => state === 'member' && isNotLost(number)).map(({ number }) => number)
     this.#loads = new Map(this.all.map((node) => [node, { replicas: 0, learning: 0, bytes: 0, finalBytes: 0 }]))
@@ -86,8 +90,8 @@ export class Hosts {
   }
 
   /**
-   * The best node for one more replica: in another zone if possible, then one with ample room, then one that still
-   * has the shard's files, then the one with the fewest shards.
+   * The best node for one more replica, or undefined if none can take it: in another zone if possible, then one with
+   * ample room, then one that still has the shard's files, then the one with the fewest shards.
    */
   placeFor(shard: ShardId, row: TableRow, among = this.all): NodeId | undefined {
     const holders = [...row.ready, ...row.learning]

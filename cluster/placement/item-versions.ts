@@ -3,14 +3,18 @@
 //
 // Each item has a key, whose hash selects its slot, and a name. A target's key is its URL and labels, and its name is
 // its job and URL. While a change of labels is rolled out, nodes know one target under different keys (its versions).
-// They then match the versions by name in each other's inventories, so that all choose the same owner.
+// They then match the versions by name in each other's inventories (the lists of their items), so that all choose the
+// same owner.
 import type { NodeFacts } from './node-facts.ts'
 
 type Item = Readonly<{ nameHash: number | null; keyHash: number }>
 /** The candidates that have a version of an item, and the key that selects its slot. */
 type Placement = Readonly<{ holders: readonly NodeFacts[]; key: number }>
 
-/** @param usesFullKeys whether a candidate places targets by their full keys, so that all must. */
+/**
+ * @param usesFullKeys whether a candidate of an older release also puts a target's scrape options into its key (a full
+ * key), so that all must.
+ */
 export function placementOf(
   candidates: readonly NodeFacts[],
   item: Item,
@@ -54,6 +58,7 @@ export function lacksKey(candidate: NodeFacts, nameHash: number | null, keyHash:
   return keysOf(candidate, nameHash).length > 0 && !candidate.inventory!.keys.has(keyHash)
 }
 
+/** The keys that a node has for a name; empty if it lacks the name, reports no keys, or has no inventory. */
 function keysOf({ inventory }: NodeFacts, nameHash: number | null): readonly number[] {
   return (nameHash === null ? undefined : inventory?.names.get(nameHash)) ?? []
 }

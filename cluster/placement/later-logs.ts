@@ -10,6 +10,9 @@
 //
 // For example, the original log is lost after offset 100, and the best available replica has applied 90. The new entry
 // has `base` 90, 10 `gone` records, and a `first` far above 100. Replicas apply record `first` right after record 90.
+//
+// In a row, `ready` lists the nodes with in-sync replicas, `learning` those that are building one, and `partial` those
+// that have only the records that are still in the log.
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import {
   logOf,
@@ -100,7 +103,7 @@ export type BaseReplica = Readonly<{
   newestMs: number
   /** The last offsets that replicas are known to have applied, according to the live nodes. */
   applied: readonly Offset[]
-  /** Whether the replica was read from a snapshot, and lacks later records that its node had applied. */
+  /** Whether the replica is torn: it was read from a snapshot, and lacks later records that its node had applied. */
   isTorn: boolean
   nowMs: number
 }>
@@ -171,7 +174,7 @@ export function owes({ logs = [] }: TableRow, node: NodeId): boolean {
 
 /**
  * The time before which a shard may still receive samples from replicas of a lost log; -Infinity if none are owed.
- * Ignores nodes that are both removed and down.
+ * Ignores nodes that are both drained and down.
  */
 export function owedUntilMs(
   hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: NodeId): boolean }>,

@@ -6,6 +6,9 @@
 // But two machines may each have a job of their own at localhost:8080, and assigning one job must not stop the other.
 // So if a target would move to a machine that does not have it, the record of the `instance` stays, and the new machine
 // gets records for the labels of its own targets.
+//
+// A local target, such as localhost:8080, is a different program on each machine. A record is a hash and a node, and
+// the table keeps the records in `localInstances`.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { AssignedTarget } from '../../protocols/http/cluster-responses.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -46,15 +49,18 @@ function planInstance(
   targetsOf: (member: NodeId) => readonly LocalTarget[],
 ): Readonly<{ hashes: readonly number[]; targets: readonly AssignedTarget[] }> {
   const destination = hive.nodes.find(({ number }) => number === node)!
+  // Whether any of these nodes has the target in its configuration
   const isAmong = (nodes: Machines['nodes'], { labelsHash }: LocalTarget): boolean =>
     nodes.some(({ number }) => targetsOf(number).some((one) => one.labelsHash === labelsHash))
   const newMachine = hive.nodes.filter((other) => isOnMachineOf(destination, other))
 
   const all = hive.nodes.flatMap(({ number }) => targetsOf(number))
   const distinct = new Map(all.map((target) => [`${target.labelsHash} ${target.nodeLabel}`, target]))
+  // A target with the label `__promhive_node__` (`nodeLabel`) names its own node, and cannot be assigned
   const unlabelled = [...distinct.values()].filter(({ nodeLabel }) => nodeLabel === undefined)
   const labelled = [...distinct.values()].filter(({ nodeLabel }) => nodeLabel !== undefined)
 
+  // A target stays if its present machine has it, and the new one does not
   const staying = unlabelled.filter(
     (target) => !isAmong(newMachine, target) && isAmong(machineOfTarget(hive, target).nodes, target),
   )
@@ -81,6 +87,7 @@ function planInstance(
   return { hashes, targets }
 }
 
+/** `awaitedOwners` has the records of a restored backup whose nodes have not joined yet. */
 function hasRecord({ localInstances = [], awaitedOwners = [] }: Machines, hash: number): boolean {
   return localInstances.some((one) => one.hash === hash) || awaitedOwners.some(({ hashes }) => hashes.includes(hash))
 }

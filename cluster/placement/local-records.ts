@@ -3,13 +3,14 @@
 //
 // Normally the hash is that of the label `instance`, so that the record outlasts edits of jobs and other labels. A
 // record with the hash of all of a target's labels overrides it for that target. Such records come from release 0.8,
-// from an assignment (local-assignment.ts), or from the label `__promhive_node__` (actors/membership/label-records.ts).
+// from `promhive cluster assign` (local-assignment.ts), or from the label `__promhive_node__`
+// (actors/membership/label-records.ts).
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { instanceHashOf } from './local-targets.ts'
 import type { WorkItem } from './work-item.ts'
 
-/** Keeps the table small. */
+/** The most records, which keeps the table small. */
 export const localInstancesMax = 1_000
 
 type Records = readonly LocalInstance[]
@@ -30,6 +31,7 @@ export function withScraped(
   const added = [...wanted.difference(new Set(records.map(({ hash }) => hash)))].map((hash) => ({ hash, node }))
 
   const hasRoom = records.length + added.length <= localInstancesMax
+  // To make room, the node drops its own records that none of its targets uses
   const kept = hasRoom ? records : records.filter((one) => one.node !== node || inUse.has(one.hash))
   const fitting = added.slice(0, Math.max(0, localInstancesMax - kept.length))
   return fitting.length > 0 ? [...kept, ...fitting] : null

@@ -10,8 +10,10 @@ import { isPinned, type Assignment } from './work-owner.ts'
 /** `members` are the members that run on the target's machine. */
 export type LocalTargetHome = LocalTargetStatus & Readonly<{ members: NodeId[] }>
 
+/** `assignment` has the facts about all nodes that decide who scrapes a target. `own` is this node. */
 export function localTargetHomes(assignment: Assignment, own: NodeId, targets: readonly WorkItem[]): LocalTargetHome[] {
   const ownNode = assignment.nodes.find(({ number }) => number === own)!
+  // The other nodes that take work. `absence` is why a node does not
   const others = assignment.nodes.filter((node) => node !== ownNode && node.absence === undefined)
   // Leaves out targets that name this node and that only it has, such as its own exporter. They end with the node
   const isPrivate = (target: WorkItem): boolean =>

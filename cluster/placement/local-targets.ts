@@ -23,8 +23,8 @@ export type Machines = Readonly<{
   /** From the table: the records of a backup whose nodes have not joined yet. */
   awaitedOwners?: readonly NamedOwner[] | undefined
   /**
-   * False while a member lacks the capability `nodeLabels`. Rule 2 then comes before rule 1, and a label that names no
-   * node is ignored.
+   * False while a member runs an older release, which does not read the label. Rule 2 then comes before rule 1, and a
+   * label that names no node is ignored.
    */
   followsNodeLabels?: boolean
 }>
@@ -51,13 +51,14 @@ export function machineOfTarget(hive: Machines, target: LocalTarget): TargetMach
 
   const namesakes = nodes.filter((node) => isNamedAfter(target, node))
   if (namesakes.length > 0) return { chosenBy: 'instance', name: namesakes[0]!.name, nodes: namesakes }
-  // Older nodes obey the label only once it has been copied into a record. This node obeys it at once, so that it does
-  // not scrape the target on the wrong machine meanwhile
+  // Nodes of older releases do not read the label, and follow it only once a newer node has recorded its choice in the
+  // table (rule 3). This node follows it at once, so that it does not scrape the target on the wrong machine meanwhile
   if (labelled !== undefined && labelled.nodes.length > 0) return labelled
 
   const recorded = recordedMachine(hive, target.labelsHash) ?? recordedMachine(hive, instanceHashOf(target))
   if (recorded !== undefined) return recorded
 
+  // Rule 2 for a node of a backup that has not joined yet. Otherwise rule 4: the first member is the oldest
   const awaited = hive.awaitedOwners?.find((owner) => isNamedAfter(target, owner))
   return awaited === undefined ? machineOfNode(nodes, preferring(nodes, isMember)[0]!) : awaitedMachine(awaited)
 }
@@ -104,10 +105,12 @@ export function nodeNamed<Node extends NodeNames>(nodes: readonly Node[], label:
   return findAmong(nodes.filter(isMember)) ?? findAmong(nodes)
 }
 
+/** False only for a drained node. One that is down is still a member. */
 export function isMember({ absence }: Pick<NodeFacts, 'absence'>): boolean {
   return absence !== 'left'
 }
 
+/** Whether `node` has the name or host of `home`, or has replaced `home` after a drain. */
 export function isOnMachineOf(home: NodePlace, node: NodePlace): boolean {
   return node.name === home.name || node.host === home.host || (!isMember(home) && replaces(node, home))
 }
@@ -126,7 +129,10 @@ export function namesNode(hive: Machines, target: LocalTarget, node: NodeFacts):
   return hasLabel ? nodeNamed(hive.nodes, target.nodeLabel) === node : isNamedAfter(target, node)
 }
 
-/** With external NATS, the default name of a node has a port, which `instance` need not repeat. */
+/**
+ * Whether a target's `instance` names this node. With external NATS, the default name of a node has a port, which
+ * `instance` need not repeat.
+ */
 export function isNamedAfter(target: Pick<WorkItem, 'instance'>, { name }: Readonly<{ name: string }>): boolean {
   const host = instanceHostOf(target)
   return host !== undefined && (host === name || host === withoutPort(name))

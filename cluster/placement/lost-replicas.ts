@@ -5,7 +5,7 @@ import type { TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 
 /**
- * Marks the lost nodes that stay listed because no node replaces them. Returns the same array if there are none.
+ * Marks the lost nodes that stay listed because no node replaces them. Returns the same array if no mark changes.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
  * @param isThere false for lost nodes.
  */
@@ -16,7 +16,8 @@ export function markLost(
 ): readonly TableRow[] {
   const marked = rows.map((row) => {
     const { ready, learning, verified, lost = [] } = row
-    // A learner, or the check before a removal (`verified`), means that the lost replica is being replaced
+    // A node that is building a replica (`learning`), or the check of the others before a removal (`verified`), means
+    // that the lost replica is being replaced
     const isBeingReplaced = learning.length > 0 || verified !== undefined
     // Without a live in-sync replica, the lost one is not behind any other
     const needsMarks = ready.some(isAlive) && !isBeingReplaced

@@ -1,7 +1,7 @@
 // The facts about a node from which work-owner.ts decides who does what. Every node collects them about all nodes
 // (actors/membership/work-assigner.ts), and decides by itself; it is called the deciding node below. An item is a
-// target or a rule group. Its key selects its slot, and its name identifies it even if its labels differ between nodes
-// (work-item.ts).
+// target or a rule group. Its key selects its slot, a unit of work that the table assigns to a node, and its name
+// identifies it even if its labels differ between nodes (work-item.ts).
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { WorkItem } from './work-item.ts'
 
@@ -21,7 +21,7 @@ export type Inventory = Readonly<{
  * - `left`: it was drained.
  * - `down`: it is unresponsive, or shutting down.
  * - `unheard`: no heartbeat has come from it, because the deciding node has started without NATS.
- * - `not-ready`: it is starting, or is fenced.
+ * - `not-ready`: it is starting, or its process must stop acting as a member.
  * - `wrong-clock`: its clock disagrees with those of the other nodes.
  * - `full`: it can store no samples.
  */
@@ -39,6 +39,7 @@ export type NodeCondition = Readonly<{
   isFull?: boolean
   /** Whether it has taken no work for longer than a restart lasts. */
   isLongAbsent?: boolean
+  /** Whether it is alive, but much slower than the other nodes. */
   isSlow?: boolean
 }>
 
@@ -49,14 +50,17 @@ export type NodeFacts = NodeCondition &
     /** The host in its address. */
     host: string
     /**
-     * Whether the node runs a release up to 0.7, which pins no targets, and decides without `isLongAbsent`, `isSlow`
-     * and `missingTargets` (actors/membership/older-nodes.ts).
+     * Whether the node runs a release up to 0.7, which ties no targets to machines, and decides without `isLongAbsent`,
+     * `isSlow` and `missingTargets` (actors/membership/older-nodes.ts).
      */
     assumesEqualTargets?: boolean
     missingTargets?: MissingTargets | undefined
     /** Null while all nodes have the same configuration. */
     inventory: Inventory | null
-    /** Jobs of which it may not know or reach all targets, or that it leaves to others because of its backlog. */
+    /**
+     * Jobs of which it may not know or reach all targets, or that it leaves to others because its new samples wait
+     * behind older ones on its disk.
+     */
     failingJobs: readonly string[]
   }>
 

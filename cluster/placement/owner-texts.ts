@@ -1,4 +1,8 @@
 // Explains to operators why a target or rule group is not where the table puts it.
+//
+// The `reason` of an ownership is `assigned` if the table gives the work to its node, `own-machine` if the target is on
+// that node's machine, and `stand-in` if the node replaces `insteadOf`. It is `unscraped` if no node works on the
+// target's machine. The `obstacle` is why `insteadOf` cannot do the work.
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Assignment, Obstacle, Ownership } from './work-owner.ts'
 
@@ -18,13 +22,15 @@ const obstacleTexts: Readonly<Record<Obstacle, string>> = {
 /** Undefined in the usual case. unscraped-targets.ts explains the cases in which the operator must act. */
 export function ownerText({ nodes }: Assignment, ownership: Ownership, isTarget: boolean): string | undefined {
   const nameOf = (node: NodeId): string => nodes.find(({ number }) => number === node)?.name ?? `node ${node}`
+  // Node 0 means that nobody does the work
   if (ownership.node === 0 || ownership.reason === 'unknown-machine') return undefined
 
   const owner = nameOf(ownership.node)
   if (!('obstacle' in ownership)) return ownership.reason === 'assigned' ? undefined : `On the machine of ${owner}`
 
   const { reason, insteadOf, obstacle } = ownership
-  // A node offers its rule groups to others only because of a backlog
+  // A node offers its rule groups to others only because of a backlog in its spool, the records on its disk that NATS
+  // has yet to accept
   const why = obstacle === 'job-failing' && !isTarget ? 'is sending a large spool' : obstacleTexts[obstacle]
   if (reason === 'stand-in') return `Node ${owner} stands in for ${nameOf(insteadOf)}, which ${why}`
 

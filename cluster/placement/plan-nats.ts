@@ -29,8 +29,10 @@ export function chooseServers(
   const count = serverCount(members.length)
   if (able.length < count) return null
 
+  // The nodes that already run a server come first
   const preferred = able.toSorted((a, b) => Number(runsNats(current, b.number)) - Number(runsNats(current, a.number)))
   const firstOfZones = preferred.filter((node) => preferred.find(({ zone }) => zone === node.zone) === node)
+  // One node of each zone, and then the others
   return [...new Set([...firstOfZones, ...preferred])].slice(0, count).map(serverOn)
 }
 

@@ -2,6 +2,9 @@
 // builds a replica from the log alone, which has the new samples and some minutes of older ones. When an in-sync
 // replica returns, it catches up from the same log, and the partial one is dropped. A node that still has an older
 // replica of the shard is preferred: it continues that one after a gap, and so serves the history too.
+//
+// In a shard's row, `ready` lists the nodes with in-sync replicas, `learning` those that are building one (the
+// learners), and `partial` those with partial replicas.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
@@ -9,7 +12,7 @@ import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 /**
  * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
- * @param isNotLost false for nodes that have been unresponsive for much longer.
+ * @param isNotLost false for nodes that have been unresponsive for much longer, and so count as lost.
  * @param hasFiles whether a node has any replica of a shard on its disk.
  * @param isStarting true for nodes that have yet to report their replicas. They are not promoted, because a planner
  * that has just started considers even a dead node alive.

@@ -19,7 +19,8 @@ import { repairingNodes } from '../../protocols/bus/older-members.ts'
 /**
  * @param isNotLost false for lost nodes: they have been unresponsive for so long that their replicas are replaced by
  * new ones on other nodes.
- * @param isSlow true for nodes that keep their replicas, but lead only the shards that no other node can lead.
+ * @param isSlow true for nodes that are much slower than the rest. They keep their replicas, but lead only the shards
+ * that no other node can lead.
  * @param isStarting true for nodes that have yet to report which replicas they have. Balancing waits for them.
  * @returns the rows; the same array if there is nothing to do.
  */
@@ -53,7 +54,7 @@ export function planShards(
 type Step = Readonly<{
   table: ClusterTable
   hosts: Hosts
-  /** The number of replicas of each shard: fewer than the table asks for if there are too few hosts. */
+  /** The number of replicas of each shard: fewer than the table asks for (`copies`) if there are too few hosts. */
   replicasWanted: number
   isNotLost: (node: NodeId) => boolean
   isSlow: (node: NodeId) => boolean
@@ -115,6 +116,7 @@ function withoutSurplusOnceVerified({ table, isNotLost }: Step, row: TableRow, s
   if (surplus.length === 0) return isCheckRequested ? withoutCheck : row
 
   const ready = row.ready.filter((node) => !surplus.includes(node))
+  // Nodes of releases that cannot do the check are not waited for
   const checkers = repairingNodes(table, ready.filter(isNotLost))
   if (checkers.every((node) => verified?.includes(node) === true)) return { ...withoutCheck, ready }
   return isCheckRequested ? row : { ...row, verified: [] }

@@ -1,5 +1,9 @@
 // Pure functions over the table for splitting shards (docs/internals/replication.md#splitting-a-shard). `split.to` says
-// how many shards the hive should have. They split one at a time, and each split adds the row of its child.
+// how many shards the hive should have. They split one at a time, and each split adds the row of its child: a new shard
+// that takes half of the series of its parent. `split.from` is the number of shards that the hive was founded with.
+//
+// A row lists the nodes with in-sync replicas (`ready`), those that are building one (`learning`), and the shard's logs
+// after its original one (`logs`).
 import { firstShardsOf, type ClusterTable, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { ShardId } from '../../src/core/model/ids.ts'
@@ -30,6 +34,7 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
     refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
   if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)
   if (to === wantedShards(table)) return null
+  // Says what must be upgraded first, if a member's release cannot split
   const upgrade = upgradeForSplits(table)
   if (upgrade !== null) refuse(upgrade)
   return { split: { from: firstShardsOf(table), to } }
@@ -38,6 +43,7 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
 /**
  * Adds the row of the next child, whose replicas are those of its parent. It lists the parent's logs too, as its own
  * earlier ones.
+ * @param log the child's first log, which begins at offset `first`, and continues the parent's log from offset `base`.
  */
 export function withChild(
   table: ClusterTable,
@@ -45,7 +51,7 @@ export function withChild(
 ): Partial<ClusterTable> {
   const { rows } = table
   const { ready, logs = [] } = rows[parentOf(rows.length)]!
-  // The parent's row reports the lost records.
+  // Only the parent's row reports the lost records (`gone`), so that they do not count twice.
   const inherited = logs.map((one): LaterLog => ({ ...one, gone: undefined }))
   return {
     rows: [...rows, { ready, learning: [], logs: [...inherited, log] }],

@@ -25,6 +25,7 @@ export function standIn(slot: number, nodes: readonly number[]): number {
   let best = 0
   let highest = -1
   for (const node of nodes) {
+    // A pseudo-random weight for this pair of slot and node. The highest one wins
     const weight = mixed(Math.imul(slot + 1, 0x9e3779b1) ^ node)
     if (weight <= highest) continue
     highest = weight
@@ -96,6 +97,7 @@ function balance(
   nodes: readonly number[],
   { weights, movable, uneven }: Readonly<{ weights: readonly number[]; movable: readonly number[]; uneven: number }>,
 ): void {
+  // A node's load is the total weight of its slots
   const loads = nodes.map((node) => ({
     node,
     load: work.reduce((sum, owner, slot) => (owner === node ? sum + weights[slot]! : sum), 0),

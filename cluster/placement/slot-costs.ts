@@ -1,7 +1,11 @@
 // What a target or a rule group of each slot costs, as its owner has last reported. Each move interrupts work, so the
 // costs change rarely: small differences are ignored, and a cost falls only after it has been lower for a long time.
+//
+// A slot is a unit of work that the table assigns to a node. An item, which is a target or a rule group, falls into the
+// slot `keyHash % slots`.
 import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 
+/** A reported cost counts as different if it differs from the cost in use by this factor. */
 const changeFactorMin = 1.5
 const fallsAfterMs = 900_000
 /** The weight of an average item. Weights are integers, so that rounding cannot make a slot move back and forth. */
@@ -35,6 +39,7 @@ export class SlotCosts {
   weights(items: readonly Readonly<{ keyHash: number }>[], slots: number): number[] {
     const itemSlots = items.map(({ keyHash }) => keyHash % slots)
     const costs = itemSlots.flatMap((slot) => this.#known.get(slot)?.cost ?? [])
+    // Without any known cost, the mean is NaN, and 1 replaces it
     const meanCost = costs.reduce((sum, cost) => sum + cost, 0) / costs.length || 1
 
     const weights = new Array<number>(slots).fill(0)

@@ -24,6 +24,7 @@ type Explanation = Pick<UnscrapedTarget, 'reason' | 'advice'>
 
 /**
  * Undefined if the target's machine has a member that has the target.
+ * `assignment` has the facts about all nodes that decide who scrapes a target.
  * @param own the node in whose configuration the target is.
  */
 export function asUnscraped(assignment: Assignment, own: NodeId, target: WorkItem): UnscrapedTarget | undefined {
@@ -61,6 +62,7 @@ function explainAbsent(
   const isDrained = machine.nodes.length > 0
   const reason = `${describeMachine(machine)}, which ${isDrained ? 'was drained' : 'is no node of this hive'}`
 
+  // No label of the target names the machine, so the table has chosen it, and `assign` can change that
   if (machine.chosenBy === 'hive') {
     const command = `promhive cluster assign NODE ${shellWord(instance)}`
     const advice = isDrained
@@ -70,6 +72,7 @@ function explainAbsent(
   }
 
   const names = nodes.filter(isMember).map(({ name }) => name)
+  // `awaitedOwners` are the nodes of a restored backup that have not joined yet
   const awaited = nodeNamed(awaitedOwners, machine.name)
   const opening = awaited === undefined ? 'Set' : `Let ${awaited.name} join, set`
   return {

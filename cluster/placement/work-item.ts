@@ -14,8 +14,9 @@ export const nodeLabelName = '__promhive_node__'
 /** Something that one node does for the whole hive. */
 export type WorkItem = Readonly<{
   /**
-   * Selects the slot. A target's key is its URL and labels. Options such as the interval are left out, so that a change
-   * to them does not move the target away from the node that knows its series.
+   * Selects the slot: the unit of work that the table assigns to a node. A target's key is its URL and labels. Options
+   * such as the interval are left out, so that a change to them does not move the target away from the node that knows
+   * its series.
    */
   keyHash: number
   /** The hash of a target's full key, which adds the options. Only targets have it. See `withFullKey`. */
@@ -38,6 +39,7 @@ export type WorkItem = Readonly<{
   isSharedLoopback?: true
 }>
 
+/** `allLabels` also has the labels that begin with `__`. `key` is the full key: URL, labels and scrape options. */
 type ItemSource = Readonly<{ url: string; labels: Labels; allLabels?: Labels; key: string; unixSocket?: string }>
 
 /** @param isSameEverywhere whether its loopback address gives the same samples on every machine. */
@@ -76,7 +78,10 @@ export function isLoopback({ local, isSharedLoopback }: WorkItem): boolean {
   return local === 'loopback' || isSharedLoopback === true
 }
 
-/** The item as it is placed while a node uses full keys (actors/membership/older-nodes.ts). */
+/**
+ * The item as it is placed while a node of an older release selects slots by full keys
+ * (actors/membership/older-nodes.ts).
+ */
 export function withFullKey(item: WorkItem): WorkItem {
   return { ...item, keyHash: item.fullKeyHash ?? item.keyHash }
 }

@@ -12,9 +12,9 @@
 // `lacks` a target if its service discovery has not found that target. A node's `inventory` lists its items, and is
 // known only while the configurations of the nodes differ.
 //
-// Each node decides for itself, so all must get the same result. During an upgrade, a node may assume equal targets
-// (`assumesEqualTargets`). It pins none, so the other two rules place its loopback targets. It also ignores which nodes
-// are slow or lack a target.
+// Each node decides for itself, so all must get the same result. During an upgrade, a node of a release up to 0.7
+// assumes that equal configurations have equal targets (`assumesEqualTargets`). It pins none, so the other two rules
+// place its loopback targets. It also ignores which nodes are slow or lack a target.
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
 import { instanceHostOf, machineOfTarget, namesNode, type Machines } from './local-targets.ts'
@@ -31,7 +31,9 @@ export type Assignment = Machines &
     usesFullKeys?: boolean
     /** Whether the rule "pinned" is in use for local targets. */
     pinsLocalTargets?: boolean
-    /** Whether that rule leaves out probes, as it must while a member lacks the capability `localInstances`. */
+    /**
+     * Whether that rule leaves out probes of loopback addresses, as it must while a member runs a release up to 0.8.
+     */
     placesProbesBySlot?: boolean
     /** Whether the rule "first node" is in use. */
     prefersFirstNode?: boolean
@@ -96,6 +98,7 @@ function ownerOfUnscraped(
   return { ...unscraped, node: home.isLongAbsent === true ? recorderOf(target, candidates) : nobody }
 }
 
+/** The first candidate that knows a pinned target, and so can record `up` 0 for it. */
 function recorderOf(target: WorkItem, candidates: readonly NodeFacts[]): NodeId {
   const { holders } = placementOf(candidates, target, { usesFullKeys: false })
   const recorder = holders.find((node) => node.assumesEqualTargets !== true && !lacks(node, target))
@@ -175,6 +178,7 @@ function numbersOf(nodes: readonly NodeFacts[]): NodeId[] {
   return nodes.map(({ number }) => number)
 }
 
+/** Why a node cannot do an item; undefined if nothing is known against it. */
 function obstacleOf(node: NodeFacts, item: WorkItem): Obstacle | undefined {
   if (node.absence !== undefined) return node.absence
   if (node.isFull === true) return 'full'

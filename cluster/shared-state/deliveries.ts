@@ -3,7 +3,10 @@
 // probably dead, which is no reason to delay a page. If not, this node's own network has probably failed, and the other
 // nodes will be reachable again at about the same time as the receivers.
 
-/** `refused`: the destination took the connection, but not the notification. */
+/**
+ * `refused`: the destination took the connection, but not the notification. `unreached`: the request failed without a
+ * response.
+ */
 export type Delivery = 'delivered' | 'refused' | 'unreached'
 
 /** Enough for a response from a peer in the same network. */
@@ -23,13 +26,15 @@ export class Deliveries {
     this.#results.set(destination, result)
   }
 
-  /** False before the first notification. */
+  /** Whether the last notification to each destination was delivered, and none is waiting. False before the first. */
   get haveAllSucceeded(): boolean {
     const results = [...this.#results.values()]
     return this.unsent.size === 0 && results.length > 0 && results.every((result) => result === 'delivered')
   }
 
-  /** How long a request waits for a response from the other nodes, once it has its connection. */
+  /**
+   * How long a request waits for a response from the other nodes, once it has its connection, which took `connectMs`.
+   */
   peerWaitMs(destination: string, connectMs: number): number {
     const last = this.#results.get(destination)
     const isSlow = connectMs > slowConnectMs

@@ -1,4 +1,5 @@
-// Keeps a node that was cut off (rejoin.ts) from notifying of silenced alerts when its network returns.
+// Keeps a node that was cut off from all others (rejoin.ts) from notifying of silenced alerts when its network returns.
+// The others may have got new silences meanwhile.
 //
 //   connect to the receiver ─▶ try the other nodes ─▶ none responds: send
 //                                                 └─▶ one responds: fail, so that the sender waits for the silences
@@ -21,6 +22,7 @@ type GuardedSend<T> = Readonly<{
   isDelivered: (result: T) => boolean
 }>
 
+/** `asUnsent` marks that the receiver has certainly not got the notification. */
 const heldError = (): PromhiveError =>
   asUnsent(new PromhiveError('UNAVAILABLE', 'this node was cut off from the hive, and first fetches the silences'))
 
@@ -75,6 +77,7 @@ export class SendGuard {
   async #send<T>({ destination, send, isDelivered }: GuardedSend<T>): Promise<T> {
     const rejoin = this.#rejoin
     const { deliveries, lastHold } = rejoin
+    // `deliveries` has the results of the notifications since the node was cut off, and is null while it is connected
     if (deliveries === null) return send()
 
     const startMs = this.#clock.monotonicMs()
@@ -83,13 +86,16 @@ export class SendGuard {
       // The request is being repeated or redirected
       if (isSent) return
       await rejoin.tryPeers(deliveries.peerWaitMs(destination, this.#clock.monotonicMs() - startMs))
+      // A new hold means that another node has responded, and that notifications must wait for its silences
       if (rejoin.lastHold !== lastHold) throw heldError()
       isSent = true
       deliveries.unsent.delete(beforeSend)
     }
 
+    // The function only serves as a token for this request
     deliveries.unsent.add(beforeSend)
     try {
+      // An infinite time to connect gives the longest possible wait
       const result = await send({ beforeSend, waitMsMax: deliveries.peerWaitMs(destination, Infinity) })
       deliveries.note(destination, isDelivered(result) ? 'delivered' : 'refused')
       return result

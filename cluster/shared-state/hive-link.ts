@@ -1,5 +1,6 @@
-// The connection of a `HivePeer` to its counterpart on one other node. Changes are pushed in order, one request at a
-// time. After a failure they are dropped, and the next successful request exchanges the whole states instead.
+// The connection of a `HivePeer`, which shares state between the nodes of a hive, to its counterpart on one other node.
+// Changes are pushed in order, one request at a time. After a failure they are dropped, and the next successful request
+// exchanges the whole states instead.
 //
 // A request may also pull: it asks for `all` of the other node's state, or for its `recent` entries. This node then
 // pushes the same extent of its own state, so that both end up with the same entries.
@@ -23,7 +24,10 @@ const requestBytesMax = 4 << 20
 const queuedBytesMax = 64 << 20
 
 export class HiveLink {
-  /** `absent`: the node does not keep these states, for example because it has no embedded Alertmanager. */
+  /**
+   * `up` once the states have been exchanged, and `down` before that and after a failure. `absent`: the node does not
+   * keep these states, for example because it has no embedded Alertmanager.
+   */
   state: 'up' | 'down' | 'absent' = 'down'
   /** The other peer's name, while the link is up. */
   name = ''
@@ -36,6 +40,7 @@ export class HiveLink {
   #queuedBytes = 0
   /** The pull that is due when the queue is empty. */
   #pull: GossipPull = 'none'
+  /** The loop that sends requests; null while there is nothing to send. */
   #running: Promise<void> | null = null
 
   constructor(deps: LinkDependencies) {

@@ -30,9 +30,11 @@ export type GossipHive = Readonly<{
     table: ClusterTable
     /** Whether this node had left the hive before this start. */
     wasDrained: boolean
-    /** Whether this node is partitioned, and may not take over the work of the nodes that it cannot reach. */
+    /** Whether this node is cut off from NATS, and may not take over the work of the nodes that it cannot reach. */
     isIsolated: boolean
-    /** Set once this process is fenced. */
+    /**
+     * Set once this process must stop acting as a member, for example because a newer process runs as the same node.
+     */
     fence: object | null
     /** Whether a node is dead or unreachable, and others do its work. */
     isTakenOver(node: NodeId): boolean
@@ -65,6 +67,7 @@ export class HivePeer {
   readonly #links = new Map<NodeId, HiveLink>()
   /** Selects the partner of the next periodic exchange. It starts at the node's number, to spread the choices. */
   #pushPulls: number
+  /** When the last periodic exchange began, on the monotonic clock. */
   #pushPulledMs: number
   /** The value of `#hasLeft` when `#discardOnMembershipChange` last ran. */
   #hadLeftAtLastCheck: boolean
@@ -234,6 +237,7 @@ export class HivePeer {
     }
   }
 
+  /** The entries that a request pulls: `all`, the `recent` ones, or `none`. */
   #ownState(pull: GossipPull): StatePart[] {
     if (pull === 'none' || !this.isMember) return []
     const sinceMs = pull === 'all' ? -Infinity : this.#clock.nowMs() - recentMs

@@ -4,10 +4,12 @@ import { nodeSupports, type Capability } from '../../protocols/bus/older-members
 import type { GossipResponse } from '../../protocols/bus/peer-message.ts'
 import type { GossipHive } from './hive-peer.ts'
 
-/** `HivePeer` lists a node with this response as 'absent'. */
+/** An empty name in a response says that the node does not keep the state. `HivePeer` lists it as 'absent'. */
 const absent: GossipResponse = { name: '', parts: [] }
 
-/** Sends requests only to nodes with a capability. The others count as not having the state. */
+/**
+ * Sends requests only to nodes whose release has a feature (`capability`). The others count as not having the state.
+ */
 export function requestIfSupported(
   gossip: Pick<GossipHive, 'request'>,
   membership: Readonly<{ table: ClusterTable }>,

@@ -26,6 +26,7 @@ export type RejoinDependencies = Readonly<{
 export type NotificationHold = Readonly<{ startMs: number }>
 
 type Partition = Readonly<{
+  /** Which receivers this node has reached during the partition. */
   deliveries: Deliveries
   /** Resolves when a node responds. */
   ended: PromiseWithResolvers<void>
@@ -38,7 +39,10 @@ const pingsSharedMs = 50
 const cutOffAfterMs = 2_000
 /** A node with less uptime was down, and not on the other side of a partition. */
 const startingMs = 15_000
-/** With the wait of deliveries.ts before a hold, and a poll after it, a notification is delayed by at most 15 s. */
+/**
+ * The longest hold. With the wait of deliveries.ts before a hold, and a poll after it, a notification is delayed by at
+ * most 15 s.
+ */
 export const holdMsMax = 12_000
 
 export class Rejoin {
@@ -120,6 +124,7 @@ export class Rejoin {
     return this.#pinging.done
   }
 
+  /** Ends a partition because another node has responded, and begins a hold if one is needed. */
   #onResponse(uptimeMs: number): void {
     const { clock, logger } = this.#deps
     this.#contactMs = clock.monotonicMs()

@@ -22,6 +22,7 @@ type Envelope = Readonly<{ from: string; body: unknown }>
 /** @param inner the bus that delivers the messages; nothing else may use it. */
 export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNetwork {
   const faults: BusFaults = { lost: 0, duplicated: 0, lostReply: 0, delayMs: [0, 0] }
+  // The blocked directions, each as "from to"
   const cuts = new Set<string>()
   const cut = (from: string, to: string): boolean => cuts.has(`${from} ${to}`)
   const delayMs = (): number => faults.delayMs[0] + rng.next() * (faults.delayMs[1] - faults.delayMs[0])
@@ -30,6 +31,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
     if (ms === 0) task()
     else clock.after(ms, task)
   }
+  // Adds the sender's name, so that the receiver can apply partitions
   const wrap = (from: string, message: BusMessage): BusMessage => ({
     body: { from, body: message.body } satisfies Envelope,
     ...(message.transfer === undefined ? {} : { transfer: message.transfer }),

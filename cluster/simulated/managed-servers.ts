@@ -6,6 +6,9 @@
 // - a server stops with its machine, and restarts when its plan changes;
 // - a client is accepted only by servers of its own generation;
 // - a generation needs all its servers once, to create its streams, and then a majority.
+//
+// A generation is one set of nodes that run a server. A plan has the settings of one server: its generation, its name,
+// and in `cluster` the other servers, to which it has routes.
 import { largest } from '../../src/core/base/extremes.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 import { every, type Clock } from '../../src/core/ports/clock.ts'
@@ -50,6 +53,7 @@ export class SimulatedManagedServers {
 
   /** The server of a node that is starting on this machine. */
   serverOn(host: string, machine: ServerMachine & Readonly<{ clock: Clock }>): LocalServer {
+    // The current plan as JSON
     let followed: string | undefined
     const follow = async (plan: ServerPlan | null): Promise<void> => {
       if (JSON.stringify(plan) === followed) return
@@ -74,6 +78,7 @@ export class SimulatedManagedServers {
   /** From now on, the connection of this host goes where `client` wants it. */
   addClient(host: string, client: Client): void {
     this.#clients.set(host, { client, server: null })
+    // The client has no connection until `#update` finds it a server
     this.#nats.setCutOff(host, true)
     this.#update()
   }
@@ -107,10 +112,11 @@ export class SimulatedManagedServers {
   #updateQuorum(id: string, servers: readonly Server[]): void {
     const areLinked = (a: Server, b: Server): boolean =>
       a === b || (this.#reaches(a.host, b.host) && (hasRoute(a, b) || hasRoute(b, a)))
-    // A clone has the name of its original, and no vote of its own
+    // The server of a cloned machine has the name of its original, and no vote of its own
     const votesFor = (server: Server): number =>
       new Set(servers.filter((other) => areLinked(server, other)).map(({ plan }) => plan.name)).size
 
+    // The size of the largest group: one server and those that it is linked with
     const votes = largest(servers.map(votesFor))
     const size = 1 + (servers[0]!.plan.cluster?.others.length ?? 0)
     if (votes >= size) this.#formed.add(id)

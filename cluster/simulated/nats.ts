@@ -25,6 +25,7 @@ export interface SimulatedNats {
   readonly faults: NatsFaults
   /** Faults of the bus. */
   readonly busFaults: BusFaults
+  /** The speed of each server's disk, and whether clients may change the leaders of streams. */
   readonly servers: SimulatedServers
   /** A node's connection. Connecting again under the same name, as after a crash, ends the one before. */
   connect(node: string): SimulatedConnection
@@ -52,7 +53,10 @@ export interface SimulatedNats {
   /** Moves a node to a second, initially empty NATS cluster from its next connection on, or back to the first one. */
   move(node: string, isBack?: boolean): void
   hasMoved(node: string): boolean
-  /** Points a node's connection at the cluster of a generation of managed servers, which begins empty. */
+  /**
+   * Points a node's connection at the cluster of a generation, which is one set of the servers that a hive runs itself.
+   * Each such cluster begins empty.
+   */
   useGeneration(node: string, id: string): void
   setQuorum(generationId: string, hasQuorum: boolean): void
   /** Limits the size of a shard's stream from now on. Default: no limit. */
@@ -99,6 +103,7 @@ class Store {
     getOrCreate(this.streams, shard, () => new Stream(this.#origin?.stream(shard).watchers))
   readonly sentOf = (shard: number): Stream => getOrCreate(this.sent, shard, () => new Stream())
 
+  /** All streams, including those of further hives. */
   get all(): Stream[] {
     return [
       ...this.streams.values(),
@@ -126,6 +131,7 @@ type Reach = Readonly<Record<'open' | 'hasServer' | 'isConnected', () => boolean
 function wire(clock: Clock, rng: Rng, faults: NatsFaults, { open, hasServer, isConnected }: Reach): Wire {
   const responds = (target: Stream): boolean => clock.monotonicMs() >= target.leaderlessUntilMs
   const delayMs = (): number => faults.delayMs[0] + rng.next() * (faults.delayMs[1] - faults.delayMs[0])
+  // When the latest request arrives at the server
   let arrivalMs = 0
   return {
     clock,
@@ -213,6 +219,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       ...streamsIn(store),
       table: simulatedTable(route, () => store().table),
       streamsOf(scope: string) {
+        // The first scope that any node asks for gets the default streams
         if (scope === (firstScope ??= scope)) return streamsIn(store)
         return streamsIn(() => getOrCreate(store().others, scope, () => new Store()))
       },

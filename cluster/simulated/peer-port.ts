@@ -13,6 +13,7 @@ const defaultTimeoutMs = 10_000
 
 export function simulatedPeerClient(http: Http): PeerClient {
   const client = http.client({ followRedirects: false, enableHttp2: false })
+  // A `bodyBytesMax` of 0 means no limit
   const post = (url: string, request: unknown, timeoutMs = defaultTimeoutMs): Promise<HttpResponse> =>
     client.request({ method: 'POST', url, body: utf8Bytes(JSON.stringify(request)), timeoutMs, bodyBytesMax: 0 })
 
@@ -31,7 +32,7 @@ export function simulatedPeerClient(http: Http): PeerClient {
 }
 
 export class SimulatedPeerPort implements PeerListener {
-  /** Handles the requests of peer-message.ts. */
+  /** Handles the requests of replication (peer-message.ts). It fails until the node replaces it. */
   servePeer: HostHandler = () => ({ status: 503 })
   readonly #handlers = new Map<string, PeerHandler<never, unknown>>()
   #isOpen = false

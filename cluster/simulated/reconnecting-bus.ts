@@ -11,6 +11,7 @@ export interface ReconnectingBus extends Bus {
 }
 
 export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clock, rng: Rng): ReconnectingBus {
+  // `begin` subscribes on the inner bus, and `cancel` ends that. It is null while the connection is down
   const subscriptions = new Set<{ begin: () => () => void; cancel: (() => void) | null }>()
   /**
    * A client that knows it is disconnected fails a request immediately. One that has not noticed yet waits until the

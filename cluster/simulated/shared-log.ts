@@ -32,7 +32,8 @@ export function simulatedSharedLog(
   const ends = new SharedEnds()
   for (const [shard, { first, last }] of known) ends.update(shard, { first, end: last })
   /**
-   * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
+   * Shards whose log is known to have existed, from a call of `expect`. If such a stream is missing, only `restart`
+   * creates it again.
    */
   const expected = new Set<number>()
   const isStreamMissing = (shard: number): boolean => expected.has(shard) && stream(shard).isMissing
@@ -68,6 +69,7 @@ export function simulatedSharedLog(
     if (outcome === 'lost') return { kind: 'unavailable', why: 'simulated: there is no such stream' }
     if (outcome === null) return { kind: 'ambiguous', why: 'simulated: no response' }
     if (outcome === 'full') return { kind: 'full', why: 'simulated: maximum bytes exceeded' }
+    // `outcome` is now the record's offset. The append is `ambiguous` if that offset was used before
     return ends.noteAppend(shard, outcome, highestKnown)
   }
 
@@ -133,6 +135,8 @@ export function simulatedSharedLog(
       expected.add(shard)
       ends.setLogStart(shard, first)
     },
+    // `Stream.begin` drops all records before an offset, and creates a missing stream. If the offset is beyond the end,
+    // the next record gets it
     async restart(shard, first) {
       await request(
         shard,

@@ -1,5 +1,7 @@
 // One node's Table in the simulation. As in `cluster/nats/table.ts`, the value is a stream's last record, and its
 // version the offset.
+//
+// `wire` is the node's link to the simulated NATS, which delays and loses messages.
 import type { Wire } from './wire.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { LogRecord, Table, TableValue } from '../ports.ts'
@@ -14,6 +16,7 @@ export function simulatedTable(wire: Wire, stream: () => Stream): Table {
     return record === undefined ? null : { value: record.bytes.slice(), version: record.offset }
   }
   const request = async <T>(what: string, serve: () => T): Promise<T> => {
+    // `refuses` says that the client knows that it is disconnected. Null means that no response arrived
     const response = wire.refuses() ? null : await wire.request(stream(), () => ({ value: serve() }))
     if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no response`)
     return response.value
@@ -24,13 +27,16 @@ export function simulatedTable(wire: Wire, stream: () => Stream): Table {
       const copy = value.slice()
       return request('write', () => {
         if (stream().last !== expected) return null
+        // The table needs no publisher and no sequence number, so both are 0
         const version = stream().append(0, 0, copy)
+        // Drops the oldest versions
         stream().begin(stream().last - versionsKept)
         return version
       })
     },
     watch(handler) {
       let delivered: LogRecord | undefined
+      // Whether a delivery is already scheduled
       let coming = false
       const wake = (): void => {
         if (coming) return

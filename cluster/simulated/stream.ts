@@ -3,11 +3,13 @@
 import type { LogRecord } from '../ports.ts'
 
 export class Stream {
+  /** The offset of the oldest record. */
   first = 1
   /** Records from offset `first` on. A record that was replaced is another object. */
   records: LogRecord[] = []
   bytes = 0
   bytesMax = Infinity
+  /** Until this monotonic time, the stream has no leader, and does not respond. */
   leaderlessUntilMs = 0
   /** How often its leader has handed over to the next server. */
   stepDowns = 0
@@ -28,7 +30,10 @@ export class Stream {
     return this.records[offset - this.first]
   }
 
-  /** Returns the record's offset; null if the stream is full. */
+  /**
+   * Returns the record's offset; null if the stream is full. `publisher` and `sequence` identify the writer and its
+   * record, and are only stored.
+   */
   append(publisher: number, sequence: number, bytes: Uint8Array): number | null {
     if (this.bytes + bytes.length > this.bytesMax) return null
     this.isMissing = false
@@ -48,6 +53,7 @@ export class Stream {
     this.changed()
   }
 
+  /** Drops this many of the newest records, as a power failure may. Their offsets are then used again. */
   loseEnd(records: number): void {
     if (records <= 0) return
     for (const { bytes } of this.records.splice(-records)) this.bytes -= bytes.length

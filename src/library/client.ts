@@ -25,7 +25,7 @@ export class Registry extends MetricRegistry {
 
 function spanLabels(trace: Tracing): readonly string[] | null {
   const span = trace.getActiveSpan()?.spanContext()
-  // A trace that is not sampled cannot be looked up
+  // A trace that is not sampled cannot be looked up. The lowest bit of `traceFlags` says whether it is
   return span === undefined || (span.traceFlags & 1) === 0 ? null : ['trace_id', span.traceId, 'span_id', span.spanId]
 }
 

@@ -17,6 +17,7 @@ export type DefaultMetricsOptions = Readonly<{
   totals?: boolean
 }>
 
+/** By Node's number for a kind of garbage collection. */
 const gcKinds: Readonly<Record<number, string>> = { 1: 'minor', 4: 'major', 8: 'incremental', 16: 'weakcb' }
 const heapSpaceSizes = [
   ['total', 'space_size'],
@@ -142,7 +143,7 @@ function activeTotals(gauge: (name: string, help: string, read: () => number) =>
 function eventLoop(registry: MetricRegistry, resolution: number): () => void {
   const delay = monitorEventLoopDelay({ resolution })
   delay.enable()
-  // Measured since the last scrape
+  // Measured since the last scrape, in nanoseconds
   const seconds: Readonly<Record<string, () => number>> = {
     min: () => delay.min,
     max: () => delay.max,
@@ -162,6 +163,7 @@ function eventLoop(registry: MetricRegistry, resolution: number): () => void {
   registry.gauge({
     name: 'nodejs_eventloop_lag_seconds',
     help: 'Lag of event loop in seconds.',
+    // This collector also sets the gauges above, so that they are all read before the reset
     async collect(metric) {
       for (const { gauge, read } of gauges) gauge.set(delay.count === 0 ? 0 : read() / 1e9)
       delay.reset()

@@ -22,10 +22,12 @@ export type PageOptions = Readonly<{
   about: string
   telemetryPath: string
   registry: Registry
+  /** Registers the metrics of one target for /probe; null if the exporter has no probes. */
   probe: ((probe: Probe) => unknown) | null
   logger: Logger
 }>
 
+/** The routes and settings from which Promhive's HTTP server serves an exporter. */
 export function exporterSurface({
   name,
   version,
@@ -59,6 +61,7 @@ export function exporterSurface({
     compress: false,
     api: false,
   })
+  // A handler may return a function, which then writes the response to Node's own object
   const routes = [
     get(
       telemetryPath,
@@ -97,6 +100,7 @@ export function exporterSurface({
     },
     notFound: (_path, _method, allowed) =>
       allowed.length > 0 ? plainError(405, 'Method Not Allowed') : plainError(404, '404 page not found'),
+    // Requests are not measured
     observer: () => () => {},
   }
 }

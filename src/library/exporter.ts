@@ -96,6 +96,7 @@ async function start<F extends readonly FlagSpec[]>(
     probe: probe === undefined ? null : (request) => probe({ ...request, flags, logger }),
     logger,
   })
+  // Starts Promhive's HTTP server. A `responseBytesMax` of 0 means no limit
   const server: Api = await startEdge(
     {
       listenAddresses: flags['web.listen-address'],

@@ -151,6 +151,7 @@ function handlerMetrics(
       labels: ['code'],
     }),
   )
+  // Adding 0 creates the series, so that they exist before the first scrape
   for (const code of [200, 500, 503]) requests.inc({ code }, 0)
   const errors = shared(() =>
     registry.counter({
@@ -184,6 +185,9 @@ export function refuse(
   response.end(`${message}\n`)
 }
 
+/**
+ * Aborts `limit` after `timeoutMs` (0: no limit), or just before the scrape timeout in `header`, whichever is first.
+ */
 function startTimer(
   limit: AbortController,
   timeoutMs: number,
@@ -196,6 +200,7 @@ function startTimer(
 
 /** The first of `encoders` that the client accepts, which is the cheapest; null if it accepts none. */
 function encodingOf(accept: string): string | null {
+  // For each named encoding: whether it is accepted. A weight of q=0 refuses it
   const taken = new Map(
     accept.split(',').map((part) => {
       const [name = '', weight = ''] = part.split(';').map((piece) => piece.trim().toLowerCase())

@@ -100,6 +100,7 @@ export function fastifyMetrics(
 ): (request: FastifyRequest, reply: FastifyReply) => Promise<void> {
   const handler = metricsHandler(registry, options)
   return async (request, reply) => {
+    // Tells fastify that the handler writes the response itself
     reply.hijack()
     await handler(request.raw, reply.raw)
   }

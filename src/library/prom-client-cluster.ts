@@ -13,6 +13,7 @@ import {
   type RegistryContentType,
 } from './prom-client-registry.ts'
 
+/** The types of the messages between the primary process and the workers. */
 const asked = 'promhive:metrics-asked'
 const answered = 'promhive:metrics-answered'
 type Message = { type?: string; id?: number; metrics?: MetricObject[][]; error?: string }
@@ -28,6 +29,7 @@ const adders: Readonly<Record<Exclude<Aggregator, 'omit'>, (values: number[]) =>
 
 let registries: readonly Registry[] = [register]
 let requests = 0
+/** In the primary process: the handler for the workers' answers, by the id of the request. */
 const waiting = new Map<number, (message: Message) => void>()
 let listens = false
 
@@ -109,6 +111,7 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
         aggregator,
         values: values.map((value) => ({ ...value })),
       })
+      // A combined metric has only its list of values, and no `instrument` that stores any
       whole.registerMetric({
         name,
         help,

@@ -1,5 +1,8 @@
 // Counter, Gauge, Histogram and Summary with the arguments, defaults and global registry of prom-client,
 // based on the metrics of src/library/client.
+//
+// The last argument of the wrapped metrics' constructors is always true: as in prom-client, a missing label counts as
+// empty.
 import { Desc } from './client/desc.ts'
 import { defaultBuckets, HistogramMetric } from './client/histogram-metric.ts'
 import type { LabelObject } from './client/label-table.ts'
@@ -26,6 +29,7 @@ export interface MetricConfiguration<T extends string, M> {
   /** The same as labelNames, because prom-client's documentation uses this name in one place. */
   labels?: T[] | readonly T[]
   registers?: Registry[] | undefined
+  /** How the values of several processes are combined. Default: `sum`. */
   aggregator?: Aggregator
   /** Updates the metric before it is shown. `this` is the metric. */
   collect?: (this: M) => void | Promise<void>
@@ -57,6 +61,7 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
   abstract readonly type: MetricTypeName
   readonly labelNames: readonly T[]
   readonly aggregator: Aggregator
+  /** The metric of src/library/client that stores the values. */
   readonly instrument: I
   protected readonly hasExemplars: boolean
   /**
@@ -77,6 +82,7 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
     // Assigned only if given, because the property would hide the `collect` method of a subclass
     if (config.collect !== undefined) this.collect = config.collect
     this.hasExemplars = config.enableExemplars ?? false
+    // With `true`, the name is used as it is, without `_total` being appended
     this.instrument = make(new Desc(kind, { name: config.name, help: config.help, labels: this.labelNames }, true))
     for (const registry of config.registers ?? [register]) {
       if (this.hasExemplars && registry.contentType !== openMetricsContentType)
@@ -98,6 +104,7 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
   remove(...labels: [LabelValues<T>] | (string | number)[]): void {
     this.instrument.remove(this.labelsOf(labels))
   }
+  /** Takes one object with labels, or their values in the order of `labelNames`. */
   protected labelsOf(args: readonly unknown[]): LabelObject {
     if (isObject(args[0])) return args[0] as LabelObject
     if (args.length !== this.labelNames.length) {
@@ -107,6 +114,7 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
     }
     return Object.fromEntries(this.labelNames.map((name, i) => [name, args[i] as string]))
   }
+  /** Starts a timer, and returns a function that gives the seconds since. */
   protected startSeconds(): () => number {
     const start = context.monotonicMs()
     return () => (context.monotonicMs() - start) / 1000

@@ -39,6 +39,7 @@ export class Pushgateway {
     if (this.#requireJobName && jobName === '') throw new Error('Missing jobName parameter')
     const url = new URL(this.#url)
     const labels = jobName === '' ? [] : [['job', jobName] as const, ...Object.entries(groupings)]
+    // The path is /metrics/job/‹job›, followed by /‹name›/‹value› for each grouping label
     url.pathname = `${url.pathname.replace(/\/+$/, '')}/metrics${labels.map(([name, value]) => `/${encodeURIComponent(name)}/${encodeURIComponent(value)}`).join('')}`
     return this.#request(method, url)
   }

@@ -35,6 +35,7 @@ export interface Registered {
   readonly help: string
   readonly type: MetricTypeName
   readonly aggregator: Aggregator
+  /** The metric that stores and writes the values; null for a sum of several processes. */
   readonly instrument: Instrument | null
   get(): Promise<MetricObject>
   reset(): void
@@ -125,6 +126,7 @@ export class Registry<T extends RegistryContentType = RegistryContentType> {
   }
 
   async #write(metrics: readonly Registered[]): Promise<string> {
+    // Without an instrument, a metric is a sum of processes (null), or belongs to the original prom-client (undefined)
     const isForeign = ({ instrument }: Registered): boolean => instrument === undefined || instrument === null
     await Promise.all(metrics.map(async (metric) => (isForeign(metric) ? null : metric.update())))
     const openMetrics = this.#contentType === openMetricsContentType
@@ -149,6 +151,7 @@ export class Registry<T extends RegistryContentType = RegistryContentType> {
         value,
       })),
     }))
+    // These lists come first, without OpenMetrics' end marker, which `out` writes
     const text = new TextDecoder()
     const front =
       listed.length === 0
@@ -164,6 +167,7 @@ function withLabels(out: TextWriter, defaults: Readonly<Record<string, unknown>>
     name,
     text: utf8Bytes(`,${name}="${escapeValue(String(value))}"`),
   }))
+  // One wrapper serves all rows: `around` points it at a row's own labels just before that row is written
   let inner: RowLabels
   const labels: RowLabels = {
     putText(bytes, row) {

@@ -94,6 +94,7 @@ function addDefaultMetrics<T extends RegistryContentType>(config: DefaultMetrics
     ...(gcDurationBuckets !== undefined && { gcDurationBuckets }),
     ...(eventLoopMonitoringPrecision !== undefined && { eventLoopResolutionMs: eventLoopMonitoringPrecision }),
   })
+  // The metrics are created in a registry of src/library/client, and each is then wrapped for prom-client's
   for (const source of own.sources()) {
     const instrument = source as Instrument
     const { name, help, kind } = instrument.desc

@@ -127,6 +127,7 @@ export class RemoteWriter {
     const series = samples.map(({ family, name, labels: pairs, value, timeMs }) => {
       const own = new Map([...Object.entries(labels), ['__name__', name] as const])
       for (let i = 0; i < pairs.length; i += 2) own.set(pairs[i]!, pairs[i + 1]!)
+      // A sample without a time of its own has 0
       return { labels: labelsFrom(own), family: family.name, value, timeMs: timeMs === 0 ? nowMs : timeMs }
     })
     const body = snappy.compress(encodeWriteV1(series, metadata))

@@ -31,6 +31,7 @@ const keyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 /** The end is the one that RFC 5280, section 4.1.2.5, reserves for "never". */
 const validity = { notBefore: new Date('1969-01-01T00:00:00Z'), notAfter: new Date('9999-12-31T23:59:59Z') }
 
+/** For the direct requests between nodes. */
 export const peerCredentials = (secret: string): Credentials => issue(secret, 'peers', [])
 
 /**
@@ -47,7 +48,10 @@ export const clientTls = (credentials: Credentials): TlsOptions => ({
   minVersion: 'TLS13',
 })
 
-/** Nodes of all releases must derive the same authority, so neither its name nor its key may change. */
+/**
+ * Nodes of all releases must derive the same authority, so neither its name nor its key may change. Each `purpose` gets
+ * an authority of its own.
+ */
 function issue(secret: string, purpose: string, hosts: readonly string[]): Credentials {
   const seed = Buffer.from(hkdfSync('sha256', Buffer.from(secret, 'hex'), 'promhive authority', purpose, 32))
   const key = createPrivateKey({ key: Buffer.concat([keyPrefix, seed]), format: 'der', type: 'pkcs8' })

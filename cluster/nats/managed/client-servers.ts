@@ -7,6 +7,7 @@ import type { Generations } from '../../generations/generations.ts'
 import type { ManagedServers } from '../options.ts'
 import { clientTls, natsCredentials } from './certificates.ts'
 
+/** Through `countMessagesBy`, the client shows the supervisor of this node's server that the server is alive. */
 export type ClientDependencies = Pick<ManagedServers, 'countMessagesBy'> & Readonly<{ secret: string; logger: Logger }>
 
 export function clientServers(generations: Generations, deps: ClientDependencies): ManagedServers {
@@ -24,6 +25,7 @@ export function clientServers(generations: Generations, deps: ClientDependencies
       }
       return { ...issued, addresses: generations.serverAddresses.map(printAddress) }
     },
+    // True while the servers are about to be replaced
     isRetiring: () => generations.isRetiring,
     onChange: (handler) => generations.onChange(handler),
     countMessagesBy,

@@ -1,5 +1,5 @@
-// Sends requests to the peer ports of other nodes. Both sides authenticate with certificates that are derived from the
-// hive's shared secret.
+// Sends requests directly to the peer ports of other nodes, without NATS. Both sides authenticate with certificates
+// that are derived from the hive's shared secret.
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import {
@@ -82,6 +82,7 @@ export class MemberClient implements PeerClient {
 
   /** For the requests of replication. They share this client's connections, which only `close` below ends. */
   get http(): Http {
+    // Closing this client does nothing
     const client: HttpClient = { request: (request) => this.#client.request(request), close: async () => {} }
     return { client: () => client }
   }

@@ -1,4 +1,5 @@
-// Checks and reserves the three ports of a node (cluster/generations/addresses.ts) on the real network.
+// Checks and reserves the three consecutive ports of a node on the real network: one for requests of other nodes, and
+// two for its NATS server (cluster/generations/addresses.ts). `peer` is the address of the first.
 import { createServer, type Server } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { messageOf, PromhiveError } from '../../../src/core/base/errors.ts'
@@ -61,6 +62,7 @@ export class ReservedPorts {
   }
 }
 
+/** Accepts connections on all ports of this node while the task runs. */
 async function whileListening(peer: Address, task: () => Promise<unknown>): Promise<void> {
   const ports = new ReservedPorts()
   try {

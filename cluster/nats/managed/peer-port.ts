@@ -80,6 +80,7 @@ export class PeerPort implements PeerListener {
       const text = utf8Text(body.bytes)
       body.release()
 
+      // Turns an IPv4 address that is mapped to IPv6 back into IPv4
       const from = unmapped(request.socket.remoteAddress ?? '')
       const result = await handler(JSON.parse(text) as never, from)
       response.end(JSON.stringify(result))

@@ -10,6 +10,9 @@ import { clientAddress, routeAddress } from '../../generations/addresses.ts'
 import type { ServerPlan } from '../../generations/ports.ts'
 import { natsCredentials } from './certificates.ts'
 
+/**
+ * `directory` has the directories of all generations. `listen` is this node's peer port, which NATS' two ports follow.
+ */
 export type ServerHost = Readonly<{ directory: string; listen: Address; secret: string; disk: Disk }>
 
 export const configFile = 'nats.conf'
@@ -31,6 +34,7 @@ export function writeServerFiles(plan: ServerPlan, { directory, listen, secret, 
     disk.makePrivate?.(home)
   }
 
+  // `plan.cluster` is null for a single server. Other servers check that the certificate names the host that they dial
   const credentials = natsCredentials(secret, plan.generationId, plan.cluster === null ? [] : [plan.cluster.own.host])
   for (const [name, text] of Object.entries(credentials)) {
     disk.write(`${home}/${name}.pem`, utf8Bytes(text))

@@ -2,15 +2,19 @@
 // TLS handshake, so it is rare while ordinary messages show that the server works.
 
 export const probeEveryMs = 5_000
-/** A server that works delivers heartbeats every second. */
+/** A longer silence makes probes frequent, because a server that works delivers heartbeats every second. */
 const silenceMsMax = 1_500
-/** Messages do not show whether the server still accepts new connections. */
+/** The interval of probes while messages arrive, which do not show whether the server still accepts new connections. */
 const probeDespiteMessagesMs = 60_000
-/** Probes are counted instead of time, so that a pause of the whole machine does not look like a hang. */
+/**
+ * A server is hung after this many failed probes in a row. Probes are counted instead of time, so that a pause of the
+ * whole machine does not look like a hang.
+ */
 const failedProbesMax = 5
 
 export class ServerProbes {
   #probedMs: number
+  /** When the count of messages last grew. */
   #heardMs = -Infinity
   #messages = 0
   /** The number of failed probes in a row. */

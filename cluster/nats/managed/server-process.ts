@@ -33,6 +33,7 @@ export type ProcessOptions = Readonly<{ program: string; directory: string; memo
 
 export class ServerProcess {
   state: 'starting' | 'ready' | 'ended' = 'starting'
+  /** Whether the log has shown a failure after which JetStream stays off until a restart. */
   hasStorageFailed = false
   /** Why the process has ended. */
   endedBecause = ''
@@ -42,6 +43,7 @@ export class ServerProcess {
   readonly #ended = Promise.withResolvers<void>()
   readonly #child: ChildProcess
   readonly #logger: Logger
+  /** The recent warnings, without their numbers. */
   readonly #logged = new Set<string>()
 
   constructor({ program, directory, memoryBytes, logger }: ProcessOptions) {

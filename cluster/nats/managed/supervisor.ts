@@ -45,15 +45,17 @@ const restarts: RestartPolicy = { firstMs: 500, maxMs: 15_000, quietMs: 60_000 }
 const checkEveryMs = 1_000
 /** A server reads all its streams before it listens. */
 const startMsMax = 600_000
+/** With less free space, the disk counts as full. */
 const freeBytesMin = 32 << 20
 
 export class NatsSupervisor implements LocalServer {
   /** Why this node's server does not work, or why the node could not run one; null if all is well. */
   problem: string | null = null
   readonly #deps: SupervisorDependencies
+  /** Holds ports open, so that no other program takes them. `holdOnly([])` releases all of them. */
   readonly #ports = new ReservedPorts()
   readonly #checks = new Serial()
-  /** Undefined before the first call of `follow`. */
+  /** Null if this node runs no server, and undefined before the first call of `follow`. */
   #plan: ServerPlan | null | undefined
   #run: Run | null = null
   /** The path of nats-server, once it has been found. */

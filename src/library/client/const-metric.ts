@@ -69,6 +69,7 @@ export class ConstDesc<L extends string = never> extends Desc {
     const [labels, { buckets, sum, count }, timeMs = 0] = this.#split(args) as [LabelObject, ConstHistogram, number?]
     if (this.kind !== 'histogram') throw new MetricError(`${this.name} is a ${this.kind}, not a histogram`)
     const sorted = [...buckets].filter(([bound]) => bound !== Infinity).sort(([a], [b]) => a - b)
+    // Turns the cumulative counts into a count for each bucket. The last one is the bucket +Inf
     const upTo = [...sorted.map(([, below]) => below), count]
     const counts = upTo.map((below, i) => below - (upTo[i - 1] ?? 0))
     if (counts.some((each) => !(each >= 0)))
@@ -93,6 +94,7 @@ export class ConstDesc<L extends string = never> extends Desc {
     } as const
     return new ConstMetric(this, labels, data, timeMs)
   }
+  /** Puts empty labels in front of the arguments if the metric has no label names, and so takes no labels. */
   #split(args: readonly unknown[]): readonly unknown[] {
     return this.labelNames.length === 0 ? [noLabels, ...args] : args
   }
@@ -104,6 +106,7 @@ export class ConstRows implements RowLabels {
   constructor(metrics: readonly ConstMetric[]) {
     this.#metrics = metrics
   }
+  /** Writes a row's labels for the text formats, each after a comma. Labels with empty values are left out. */
   putText(out: ByteWriter, row: number): void {
     const { pairs } = this.#metrics[row]!
     let text = ''
@@ -111,6 +114,7 @@ export class ConstRows implements RowLabels {
       if (pairs[i + 1] !== '') text += `,${pairs[i]!}="${escapeValue(pairs[i + 1]!)}"`
     out.raw(utf8Bytes(text))
   }
+  /** Writes a row's labels for the protobuf format. */
   putPairs(out: ProtoWriter, row: number): void {
     const { pairs } = this.#metrics[row]!
     for (let i = 0; i < pairs.length; i += 2) if (pairs[i + 1] !== '') putPair(out, pairs[i]!, pairs[i + 1]!)
@@ -119,6 +123,8 @@ export class ConstRows implements RowLabels {
     return this.#metrics[row]!.pairs
   }
   write(out: FamilyWriter): void {
+    // A `createdMs` of 0 means that the time of creation is unknown. `at` is the index of the row's first count in
+    // `counts`
     this.#metrics.forEach(({ data, timeMs }, row) => {
       if (data.kind === 'number') out.number(this, row, data.value, { createdMs: 0, timeMs, exemplar: null })
       else if (data.kind === 'summary') out.summary(this, row, { ...data, createdMs: 0, timeMs })

@@ -5,7 +5,10 @@ import type { LabelValue } from './label-table.ts'
 import { MetricError } from './metric-error.ts'
 
 export type LabelValues<L extends string> = Readonly<Record<L, LabelValue>>
-/** Arguments of a method. If the metric has labels, they come first. */
+/**
+ * Arguments of a method. If the metric has labels, they come first. `L` is the union of its label names, and `never` if
+ * it has none.
+ */
 export type Labeled<L extends string, Rest extends unknown[]> = [L] extends [never]
   ? Rest
   : [labels: LabelValues<L>, ...rest: Rest]
@@ -88,6 +91,7 @@ export class Desc implements FamilyHead {
     const others = other.allNames().sort().join(', ')
     return mine === others ? null : `it has the labels (${others}) and (${mine})`
   }
+  /** The names of all labels, including the constant ones. */
   allNames(): string[] {
     return [...this.labelNames, ...this.constLabels.filter((_, i) => i % 2 === 0)]
   }

@@ -14,8 +14,10 @@ export function fixLabels(
   one: (labels: LabelObject) => object,
 ): object {
   const rest = metric.table.names.filter((name) => fixed[name] === undefined)
+  // In a partial table, as for prom-client, missing labels count as empty, so any labels name a single series
   if (rest.length === 0 || metric.table.isPartial) return one(fixed)
   metric.table.checkNames(fixed)
+  // The result has each of `methods`, which adds the fixed labels and calls the metric's method of the same name
   const whole = metric as unknown as Record<string, (labels: LabelObject, ...more: unknown[]) => unknown>
   const part: Record<string, unknown> = {
     labels: (more: LabelObject) => fixLabels(metric, { ...fixed, ...more }, methods, one),

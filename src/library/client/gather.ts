@@ -1,4 +1,7 @@
 // Collects all metrics of registries at one moment. Metrics that contradict others are left out and reported as errors.
+//
+// A source is an instrument or a collector. An instrument is a metric that stores its own values, such as a counter. A
+// collector creates constant metrics for each scrape.
 import { messageOf } from '../../core/base/errors.ts'
 import { labelPairs, labelsFrom, labelsKey } from '../../core/model/labels.ts'
 import type { FamilyWriter } from '../../../protocols/exposition/family-writer.ts'
@@ -73,6 +76,7 @@ function watchDeadline(signal: AbortSignal | null): Readonly<{ late: Promise<nev
   const late = new Promise<never>((_, reject) => {
     abort = () => reject(new MetricError('it took too long'))
   })
+  // Prevents an unhandled rejection if nothing waits for `late`
   late.catch(() => {})
   if (signal?.aborted === true) abort()
   signal?.addEventListener('abort', abort)
@@ -96,6 +100,7 @@ function nameOf(source: Collector): string {
   return first?.name ?? (name === undefined || name === 'Object' ? 'from a collector' : `from ${name}`)
 }
 
+/** Groups the metrics into families by name. Contradictions and duplicates are left out, and added to `errors`. */
 function join(instruments: readonly Instrument[], metrics: readonly ConstMetric[], errors: Error[]): Gathered {
   const families = new Map<string, Family>()
   const reported = new Set<string>()
@@ -120,6 +125,7 @@ function join(instruments: readonly Instrument[], metrics: readonly ConstMetric[
     else family.metrics.push(metric)
     seen.add(key)
   }
+  // Drops the families whose series names clash with those of an earlier one. `refuse` always returns null
   const names = new SeriesNames()
   const fitting = [...families.values()].filter(({ desc }) => {
     const clash = names.clash(desc)

@@ -1,4 +1,7 @@
 // Histograms with classic buckets in columns, and optionally with native buckets.
+//
+// Each series has a row: its index in the columns. The base class finds the row for some labels, and `this.row` creates
+// it if needed. With `partial`, a missing label counts as empty instead of being an error.
 import { growTo } from '../../core/base/grow-column.ts'
 import type { FamilyWriter, HistogramRow, RowExemplar } from '../../../protocols/exposition/family-writer.ts'
 import type { Desc } from './desc.ts'
@@ -30,9 +33,11 @@ export class HistogramMetric extends ObservingMetric {
   /** Observations by series and bucket. The last bucket of each series is for values above all bounds. */
   #counts: Float64Array
   #sums = new Float64Array(4)
+  /** By row: when the series was created or reset, in milliseconds. */
   #created = new Float64Array(4)
   readonly #native: NativeSettings | null
   readonly #nativeRows: NativeBuckets[] = []
+  /** By row: the latest exemplar of each bucket. */
   #exemplars: Map<number, (RowExemplar | null)[]> | null = null
   constructor(
     desc: Desc,
@@ -54,6 +59,7 @@ export class HistogramMetric extends ObservingMetric {
     if (desc.labelNames.length === 0) this.row(noLabels)
   }
 
+  /** Sets a new or reset series to zero. */
   protected override begin(row: number): void {
     const width = this.#bounds.length + 1
     if (row >= this.#sums.length) {
@@ -69,6 +75,7 @@ export class HistogramMetric extends ObservingMetric {
     if (this.#native !== null) this.#nativeRows[row] = new NativeBuckets(this.#native)
   }
 
+  /** Takes (labels, value, exemplar), or (value, exemplar) for a metric without labels. */
   observe(first: LabelObject | number, second?: number | LabelObject, third?: LabelObject): void {
     if (typeof first === 'object' && first !== null) this.add(this.row(first), second as number, third ?? null)
     else this.add(this.row(noLabels), first, (second as LabelObject | undefined) ?? null)
@@ -95,6 +102,7 @@ export class HistogramMetric extends ObservingMetric {
     if (typeof value !== 'number') throw notNumber(this.desc, value)
     const bounds = this.#bounds
     let bucket = 0
+    // The negation puts NaN into the last bucket
     while (bucket < bounds.length && !(value <= bounds[bucket]!)) bucket++
     this.#counts[row * (bounds.length + 1) + bucket]!++
     this.#sums[row]! += value
@@ -135,6 +143,7 @@ export class HistogramMetric extends ObservingMetric {
     buckets.observe(value)
     if (!buckets.isFull) return
     const { resetAfterMs } = this.#native!
+    // With too many buckets, the resolution is reduced, unless the series is old enough for a reset (0: never)
     if (resetAfterMs === 0 || this.context.nowMs() - this.#created[row]! < resetAfterMs) return buckets.coarsen()
     // Resets the series, and keeps only the current observation
     this.begin(row)
@@ -152,7 +161,7 @@ export class HistogramMetric extends ObservingMetric {
   }
 }
 
-/** A single series of a histogram or summary. */
+/** A single series of a histogram. */
 class OneHistogram extends OneSeries<HistogramMetric> {
   observe(value: number, exemplar: LabelObject | null = null): void {
     this.metric.add(this.row, value, exemplar)

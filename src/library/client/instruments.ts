@@ -1,4 +1,6 @@
 // The public types of the metrics. `L` is the union of a metric's label names, so that the compiler checks them.
+//
+// `Labeled<L, Rest>` is a list of arguments: the labels if the metric has any, and then `Rest`.
 import type { Labeled, LabelValues } from './desc.ts'
 import type { LabelValue } from './label-table.ts'
 

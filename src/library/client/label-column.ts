@@ -14,15 +14,20 @@ export class LabelColumn {
   readonly name: string
   /** Ids by the values that callers pass: texts, and also numbers and booleans that have occurred. Ids begin with 1. */
   readonly ids = new Map<unknown, number>()
+  /** The text of each id; null for an unused id. */
   readonly #values: (string | null)[] = [null]
   /** For each id, its keys in `ids` other than its text, such as the number 200 beside '200'. */
   readonly #aliases = new Map<number, unknown[]>()
+  /** Ids that can be used again. */
   readonly #free: number[] = []
+  /** By id: the number of series with this value. */
   #uses = new Uint32Array(8)
   #starts = new Uint32Array(8)
   #ends = new Uint32Array(8)
   #pieces = new Uint8Array(256)
+  /** The used bytes of `#pieces`. */
   #length = 0
+  /** How many of these bytes belong to removed values. */
   #waste = 0
   constructor(name: string) {
     this.name = name
@@ -71,6 +76,7 @@ export class LabelColumn {
     if (this.#waste > wasteBytesMax && this.#waste > this.#length / 2) this.#rewrite()
   }
 
+  /** Writes the label with this value in the text format. */
   put(out: ByteWriter, id: number): void {
     putBytes(out, this.#pieces, this.#starts[id]!, this.#ends[id]!)
   }

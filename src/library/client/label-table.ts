@@ -39,10 +39,14 @@ export class LabelTable implements RowLabels {
   readonly #columns: readonly LabelColumn[]
   /** The ids of all columns, for `find`. */
   readonly #maps: readonly ReadonlyMap<unknown, number>[]
+  /** The number of labels. */
   readonly #width: number
+  /** The ids of the labels that are being looked up. */
   readonly #scratch: Uint32Array
   readonly #constText: Uint8Array
+  /** Removed rows, which can be used again. */
   readonly #free: number[] = []
+  /** For each row, the ids of its `#width` label values. Ids begin with 1, and a removed row has zeros. */
   #ids: Uint32Array
   /** Hash table: row + 1, or 0. At most two thirds are in use. */
   #slots = new Uint32Array(8)
@@ -87,6 +91,7 @@ export class LabelTable implements RowLabels {
     const b = width > 1 ? maps[1]!.get(labels[names[1]!]) : 0
     const c = width > 2 ? maps[2]!.get(labels[names[2]!]) : 0
     if (a === undefined || b === undefined || c === undefined) return this.#findByText(labels)
+    // Without labels, the only series is row 0, so this is that row, or −1 if it does not exist
     if (width === 0) return this.length - 1
     const ids = this.#ids
     const slots = this.#slots
@@ -106,6 +111,7 @@ export class LabelTable implements RowLabels {
     return found >= 0 ? found : this.#add(labels)
   }
 
+  /** Returns the row that the series had; −1 if there was none. */
   remove(labels: LabelObject): number {
     const row = this.find(labels)
     if (row >= 0) this.removeRow(row)
@@ -229,6 +235,7 @@ export class LabelTable implements RowLabels {
     }
   }
 
+  /** The slot at which the search for a row begins. */
   #home(row: number): number {
     let hash = 0
     for (let i = 0; i < this.#width; i++) hash = mix(hash, this.#ids[row * this.#width + i]!, i)
@@ -251,6 +258,7 @@ export class LabelTable implements RowLabels {
     while (slots[hole] !== row + 1) hole = (hole + 1) & mask
     for (let at = (hole + 1) & mask; slots[at] !== 0; at = (at + 1) & mask) {
       const home = this.#home(slots[at]! - 1)
+      // An entry whose search begins after the hole does not pass it, and stays
       if (((at - home) & mask) < ((at - hole) & mask)) continue
       slots[hole] = slots[at]!
       hole = at
@@ -279,6 +287,7 @@ const finish = (hash: number): number => {
   return mixed ^ (mixed >>> 13)
 }
 
+/** Writes a LabelPair of Prometheus' protobuf format as field 1 of a Metric. */
 export function putPair(out: ProtoWriter, name: string, value: string): void {
   out.message(1, () => {
     out.string(1, name)

@@ -1,4 +1,5 @@
-// The base class of metrics with series.
+// The base class of metrics with series. The label table gives each series a row: the index of its numbers in the
+// arrays of a subclass.
 import type { FamilyWriter, RowExemplar } from '../../../protocols/exposition/family-writer.ts'
 import { isLegacyLabelName, quote } from '../../core/model/labels.ts'
 import type { Desc } from './desc.ts'
@@ -35,6 +36,7 @@ export abstract class Metric implements Instrument {
   readonly table: LabelTable
   protected readonly context: MetricContext
   refresh: ((signal: AbortSignal | null) => unknown) | null = null
+  /** @param partial whether a missing label counts as empty, and not as an error. */
   constructor(desc: Desc, context: MetricContext, partial: boolean) {
     this.desc = desc
     this.context = context
@@ -45,6 +47,7 @@ export abstract class Metric implements Instrument {
   /** Called for a new series, which may use the row of a removed one. */
   protected abstract begin(row: number): void
 
+  /** The row of a series. Creates the series if it does not exist. */
   row(labels: LabelObject): number {
     const found = this.table.find(labels)
     if (found >= 0) return found
@@ -76,6 +79,7 @@ export abstract class Metric implements Instrument {
     return this.table.size
   }
 
+  /** An exemplar with the given labels, or else with those of the context; null if there are none. */
   protected exemplar(value: number, given: LabelObject | null): RowExemplar | null {
     const labels = given === null ? (this.context.exemplarLabels?.() ?? null) : this.#pairsOf(given)
     return labels === null || labels.length === 0 ? null : { labels, value, timeMs: this.context.nowMs() }
@@ -117,6 +121,7 @@ export class OneSeries<M extends Metric> {
   protected readonly metric: M
   protected readonly fixed: LabelObject
   #row: number
+  /** The table's count of removals when `#row` was looked up. */
   #removals: number
   constructor(metric: M, labels: LabelObject) {
     this.metric = metric

@@ -35,6 +35,7 @@ export function schemaOf(factor: number): number {
 
 export class NativeBuckets {
   readonly #settings: NativeSettings
+  /** The number of observations by the index of their bucket. */
   readonly #positive = new Map<number, number>()
   readonly #negative = new Map<number, number>()
   #schema: number
@@ -79,6 +80,7 @@ export class NativeBuckets {
     }
   }
 
+  /** The buckets in the form that the writers of expositions take. */
   row(): NativeRow {
     return {
       schema: this.#schema,

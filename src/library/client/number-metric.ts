@@ -1,4 +1,7 @@
 // Metrics whose series have one number: counters, gauges, infos and state sets.
+//
+// Each series has a row: its index in the arrays of values. `this.row` finds the row for some labels, and creates it if
+// needed. With `partial`, a missing label counts as empty instead of being an error.
 import { growTo } from '../../core/base/grow-column.ts'
 import { noDetails, type FamilyWriter, type RowExemplar } from '../../../protocols/exposition/family-writer.ts'
 import type { Desc } from './desc.ts'
@@ -20,6 +23,7 @@ export class NumberMetric extends Metric {
     if (desc.labelNames.length === 0) this.row(noLabels)
   }
 
+  /** Initializes a new series. */
   protected override begin(row: number): void {
     if (row >= this.#values.length) {
       this.#values = growTo(this.#values, this.table.capacity)
@@ -30,6 +34,7 @@ export class NumberMetric extends Metric {
     this.#exemplars?.delete(row)
   }
 
+  /** Takes (labels, amount, exemplar), or (amount, exemplar) for a metric without labels. */
   inc(first?: LabelObject | number, second?: number | LabelObject, third?: LabelObject): void {
     if (typeof first === 'object' && first !== null)
       this.add(this.row(first), (second as number | undefined) ?? 1, third ?? null)
@@ -134,6 +139,7 @@ export class StateSetMetric extends NumberMetric {
   }
   /** Sets a single state, or several by name. */
   override set(first: unknown, second?: unknown): void {
+    // One label is always that of the state
     const hasLabels = this.table.names.length > 1
     const labels = hasLabels ? (first as LabelObject) : noLabels
     const given = hasLabels ? second : first

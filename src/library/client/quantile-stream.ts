@@ -9,7 +9,9 @@ type Part = { value: number; width: number; delta: number }
 
 export class QuantileStream {
   readonly #objectives: Objectives
+  /** In ascending order of their values. */
   #parts: Part[] = []
+  /** The number of observations. */
   #count = 0
   /** Kept separately, because compression keeps the larger of two values. */
   #minimum = Infinity
@@ -24,7 +26,10 @@ export class QuantileStream {
     this.#minimum = Infinity
   }
 
-  /** @param sorted ascending, without NaN. */
+  /**
+   * Adds observations.
+   * @param sorted ascending, without NaN.
+   */
   merge(sorted: Float64Array): void {
     this.#minimum = Math.min(this.#minimum, sorted[0] ?? Infinity)
     const merged: Part[] = []

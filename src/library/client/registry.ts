@@ -66,7 +66,9 @@ export class MetricRegistry {
   readonly #sources = new Set<Source>()
   /** Described metrics by name, with their sources. */
   readonly #known = new Map<string, { source: Source; desc: Desc }[]>()
+  /** Detects families whose series would have the same name. */
   readonly #names = new SeriesNames()
+  /** The size of the last exposition in each format, from which the buffer of the next one is sized. */
   readonly #bytes: Record<Format, number> = { text: 0, openmetrics: 0, protobuf: 0 }
   constructor(context: MetricContext, options: RegistryOptions = {}) {
     this.#context = context
@@ -104,6 +106,7 @@ export class MetricRegistry {
     options: MetricOptions<L> & Readonly<{ states: S }>,
   ): StateSet<S[number], L[number]> {
     const name = (this.#options.prefix ?? '') + options.name
+    // A state set has one more label, which is named after the metric and holds the state
     const desc = this.#desc('stateset', { ...options, labels: [...(options.labels ?? []), name] })
     return this.#add(new StateSetMetric(desc, this.#context, options.states))
   }
@@ -181,6 +184,7 @@ export class MetricRegistry {
     return new Desc(kind, { ...options, name: prefix + options.name, constLabels })
   }
 
+  /** Registers a metric, and returns it as its public type `M`. */
   #add<M>(metric: Metric, collect?: (metric: M, signal: AbortSignal | null) => unknown): M {
     const shown = metric as unknown as M
     if (collect !== undefined) metric.refresh = (signal) => collect(shown, signal)
@@ -201,7 +205,7 @@ export class MetricRegistry {
   }
 }
 
-/** A metric that was created with a registry. */
+/** A metric that was created with a registry. The public types of all metrics have `clear` or `set`. */
 export type Registrable =
   Readonly<{ clear: (...args: never[]) => void }> | Readonly<{ set: (...args: never[]) => void }>
 

@@ -3,7 +3,9 @@ import type { FamilyHead } from '../../../protocols/exposition/family-writer.ts'
 import { openMetricsName } from '../../../protocols/exposition/text-writer.ts'
 
 export class SeriesNames {
+  /** By the name of a series, such as `x_bucket`: its family. */
   readonly #series = new Map<string, FamilyHead>()
+  /** By a family's name in OpenMetrics, which lacks `_total` and `_info`: that family. */
   readonly #families = new Map<string, FamilyHead>()
 
   /** Why a family's names collide with those of the added families; null if they do not. */

@@ -1,5 +1,8 @@
-// Summaries: quantiles over the last minutes. Several streams start one after the other, and each gets all later
-// observations. The oldest is shown, and is replaced when it is `maxAgeMs` old.
+// Summaries: quantiles over the last minutes. Several streams, which are estimators of quantiles, start one after the
+// other, and each gets all later observations. The oldest is shown, and is replaced when it is `maxAgeMs` old.
+//
+// Each series has a row: its index in the arrays of sums and counts. With `partial`, a missing label counts as empty
+// instead of being an error.
 import { growTo } from '../../core/base/grow-column.ts'
 import type { FamilyWriter } from '../../../protocols/exposition/family-writer.ts'
 import type { Desc } from './desc.ts'
@@ -11,8 +14,10 @@ import { notNumber } from './number-metric.ts'
 import { QuantileStream, type Objectives } from './quantile-stream.ts'
 
 export type SummarySettings = Readonly<{
+  /** The quantiles with their allowed errors. */
   objectives: Objectives
   maxAgeMs: number
+  /** The number of streams. */
   ageBuckets: number
   /** Whether series without observations in the last `maxAgeMs` are removed. */
   removesIdle?: boolean
@@ -21,12 +26,15 @@ export type SummarySettings = Readonly<{
 /** Up to this many observations are buffered, and then sorted and merged together. */
 const waitingMax = 512
 
+/** The streams of one series. */
 class Window {
   readonly #settings: SummarySettings
   readonly #streams: QuantileStream[]
   #oldest = 0
+  /** When the oldest stream is restarted next. */
   #endsMs: number
   #waiting = new Float64Array(16)
+  /** The number of buffered observations in `#waiting`. */
   #count = 0
   constructor(settings: SummarySettings, nowMs: number) {
     this.#settings = settings
@@ -125,6 +133,7 @@ export class SummaryMetric extends ObservingMetric {
     if (typeof value !== 'number') throw notNumber(this.desc, value)
     this.#sums[row]! += value
     this.#counts[row]!++
+    // NaN, which is not equal to itself, is left out of the quantiles
     if (value === value) this.#windows[row]?.observe(value, this.context.nowMs())
   }
 
