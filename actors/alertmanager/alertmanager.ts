@@ -158,7 +158,7 @@ export class Alertmanager {
   readonly #startedMonotonicMs: number
   readonly #deps: AlertmanagerDependencies
   /** Detects steps (jumps) of the wall clock. */
-  readonly #steps: ClockSteps
+  readonly #clockSteps: ClockSteps
   readonly #pipelineClock: Clock
   readonly #metrics: AlertmanagerMetrics
   /** By owner: null for the configuration file, '' for a configuration saved without a tenant, or else the tenant. */
@@ -185,7 +185,7 @@ export class Alertmanager {
     this.#deps = deps
     this.deliveries = new DeliveryLog(clock)
     deps.metrics.collect(() => this.deliveries.metrics())
-    this.#steps = new ClockSteps(clock)
+    this.#clockSteps = new ClockSteps(clock)
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
     this.peer = deps.peer
     this.startedMs = deps.clock.nowMs()
@@ -218,7 +218,7 @@ export class Alertmanager {
 
   /** The wall time. If the clock has stepped, the times of all alerts are moved first. */
   nowMs(): number {
-    const { nowMs, stepMs } = this.#steps.read()
+    const { nowMs, stepMs } = this.#clockSteps.read()
     if (stepMs === 0) return nowMs
     const moved = this.retained().map((alert) => afterClockStep(alert, stepMs, nowMs))
     this.replace(moved.filter((alert) => alert !== this.store.get(alert.identity)))

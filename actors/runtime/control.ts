@@ -23,7 +23,7 @@ export class ControlPlane {
   readonly #answered
   readonly #failed
   /** The number of requests that are being handled. */
-  #open = 0
+  #pendingRequests = 0
 
   constructor(deps: ControlDependencies) {
     this.#deps = deps
@@ -51,7 +51,7 @@ export class ControlPlane {
     const failed = this.#failed.labels(channel.name)
     return serve(bus, subjectOf(this.node, channel), async (request): Promise<A> => {
       answered.inc()
-      const open = this.#open
+      const open = this.#pendingRequests
       if (open >= limits.mailboxMessagesMax) {
         failed.inc()
         throw new PromhiveError('UNAVAILABLE', `cannot answer ${channel.name}: ${open} requests are pending`, {
@@ -59,7 +59,7 @@ export class ControlPlane {
           open,
         })
       }
-      this.#open++
+      this.#pendingRequests++
       try {
         return await handler(request)
       } catch (thrown) {
@@ -71,7 +71,7 @@ export class ControlPlane {
           )
         throw thrown
       } finally {
-        this.#open--
+        this.#pendingRequests--
       }
     })
   }

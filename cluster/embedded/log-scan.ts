@@ -62,7 +62,7 @@ class Window {
   /** The number of valid bytes in the buffer. */
   #filled = 0
   /** The size of a read, which grows while reads are close together. */
-  #readBytes = windowBytesMin
+  #bytesPerRead = windowBytesMin
   /** The total of all reads so far. */
   readBytes = 0
 
@@ -78,8 +78,8 @@ class Window {
   #hold(position: number, count: number): void {
     if (position >= this.#start && position + count <= this.#start + this.#filled) return
     const near = position >= this.#start && position <= this.#start + this.#filled + skippedBytesMax
-    this.#readBytes = near ? Math.min(this.#readBytes * 4, windowBytesMax) : windowBytesMin
-    const length = Math.min(Math.max(this.#readBytes, count), this.#end - position)
+    this.#bytesPerRead = near ? Math.min(this.#bytesPerRead * 4, windowBytesMax) : windowBytesMin
+    const length = Math.min(Math.max(this.#bytesPerRead, count), this.#end - position)
     this.#filled = length <= 0 ? 0 : this.#file.read(this.#bytes.subarray(0, length), position)
     this.#start = position
     this.readBytes += this.#filled

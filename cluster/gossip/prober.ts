@@ -41,7 +41,7 @@ export class Prober {
   health = 0
   readonly #options: ProberOptions
   /** The pings that wait for an ack, by their sequence numbers. */
-  readonly #asked = new Map<number, PendingProbe>()
+  readonly #pendingPings = new Map<number, PendingProbe>()
   #sequence = 0
   /** The members that have yet to be probed in this round. */
   #order: string[] = []
@@ -88,7 +88,7 @@ export class Prober {
   async #probe(name: string): Promise<void> {
     const { members, self, clock, probeIntervalMs, probeTimeoutMs, send, requestByStream, answered } = this.#options
     const { address, state, incarnation } = members.find(name)!
-    const sequence = this.#next()
+    const sequence = this.#nextSequence()
     const ping: PingMessage = { kind: 'ping', sequence, node: name, source: self.address, sourceNode: self.name }
     const startMs = clock.monotonicMs()
     const wholeMs = probeIntervalMs * (this.health + 1)
@@ -101,8 +101,8 @@ export class Prober {
         if (isDirect) answered(name, (clock.monotonicMs() - startMs) / 1000)
         resolve(true)
       }
-      this.#asked.set(sequence, { ack, nack: () => nacks++ })
-    }).finally(() => this.#asked.delete(sequence))
+      this.#pendingPings.set(sequence, { ack, nack: () => nacks++ })
+    }).finally(() => this.#pendingPings.delete(sequence))
     // a suspected member should soon be informed, so that it can refute the suspicion
     send(state === 'alive' ? [ping] : [ping, { kind: 'suspect', node: name, incarnation, from: self.name }], address)
     const soon = await this.#within(done, Math.min(probeTimeoutMs, wholeMs))
@@ -128,14 +128,14 @@ export class Prober {
       })
     })
   }
-  #next(): number {
+  #nextSequence(): number {
     this.#sequence = (this.#sequence + 1) >>> 0
     return this.#sequence
   }
 
   onResponse({ kind, sequence }: AckMessage): void {
     // Calls the waiting probe's `ack` or `nack`
-    this.#asked.get(sequence)?.[kind]()
+    this.#pendingPings.get(sequence)?.[kind]()
   }
 
   onPing({ sequence, node, source }: PingMessage, from: NodeAddress): void {
@@ -148,17 +148,17 @@ export class Prober {
   onIndirectPing({ sequence: theirs, node, target, nack, source }: IndirectPingMessage, from: NodeAddress): void {
     const { self, send, clock, probeTimeoutMs } = this.#options
     const requester = source ?? from
-    const sequence = this.#next()
+    const sequence = this.#nextSequence()
     const timer = clock.after(probeTimeoutMs, () => {
-      this.#asked.delete(sequence)
+      this.#pendingPings.delete(sequence)
       if (nack) send([{ kind: 'nack', sequence: theirs }], requester)
     })
     const ack = (): void => {
       timer.cancel()
-      this.#asked.delete(sequence)
+      this.#pendingPings.delete(sequence)
       send([{ kind: 'ack', sequence: theirs }], requester)
     }
-    this.#asked.set(sequence, { ack, nack: () => {} })
+    this.#pendingPings.set(sequence, { ack, nack: () => {} })
     send([{ kind: 'ping', sequence, node, source: self.address, sourceNode: self.name }], target)
   }
 }

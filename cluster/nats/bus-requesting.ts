@@ -55,8 +55,7 @@ export function requestingSide(link: NatsLink, names: HiveNames, processId: stri
   /** Passes a message of the chosen responder on to the requester. */
   const accept = (requestId: string, request: PendingRequest, response: Reply | ResponsePart): void => {
     const { target, parts } = request
-    // A `part` is a slice of a large response, and an `answer` a whole one. Either must not interrupt an incomplete
-    // response
+    // A `part` is a slice of a large response, and must continue the previous slices. Nothing may come between them
     const lacksPart = response.kind === 'part' ? !parts.follows(response) : parts.isWaiting
     if (lacksPart)
       return target.fail(new PromhiveError('UNAVAILABLE', 'cannot read a response: NATS has dropped a part of it'))

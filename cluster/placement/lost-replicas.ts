@@ -7,12 +7,12 @@ import type { NodeId } from '../../src/core/model/ids.ts'
 /**
  * Marks the lost nodes that stay listed because no node replaces them. Returns the same array if no mark changes.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
- * @param isThere false for lost nodes.
+ * @param isNotLost false for lost nodes.
  */
 export function markLost(
   rows: readonly TableRow[],
   isAlive: (node: NodeId) => boolean,
-  isThere: (node: NodeId) => boolean,
+  isNotLost: (node: NodeId) => boolean,
 ): readonly TableRow[] {
   const marked = rows.map((row) => {
     const { ready, learning, verified, lost = [] } = row
@@ -22,7 +22,7 @@ export function markLost(
     // Without a live in-sync replica, the lost one is not behind any other
     const needsMarks = ready.some(isAlive) && !isBeingReplaced
 
-    const next = ready.filter((node) => lost.includes(node) || (needsMarks && !isThere(node)))
+    const next = ready.filter((node) => lost.includes(node) || (needsMarks && !isNotLost(node)))
     const isUnchanged = next.length === lost.length && next.every((node) => lost.includes(node))
     return isUnchanged ? row : withLost(row, next)
   })

@@ -37,12 +37,12 @@ export function simulatedTable(wire: Wire, stream: () => Stream): Table {
     watch(handler) {
       let delivered: LogRecord | undefined
       // Whether a delivery is already scheduled
-      let coming = false
+      let isDeliveryScheduled = false
       const wake = (): void => {
-        if (coming) return
-        coming = true
+        if (isDeliveryScheduled) return
+        isDeliveryScheduled = true
         wire.clock.after(wire.delayMs(), () => {
-          coming = false
+          isDeliveryScheduled = false
           const record = stream().at(stream().last)
           if (!stream().watchers.has(wake) || !wire.hears(stream()) || record === undefined || record === delivered)
             return
