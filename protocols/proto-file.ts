@@ -30,6 +30,7 @@ class WellFormedWriter extends protobuf.Writer {
 }
 
 /**
+ * Returns a function that gives the encoder and decoder of a message by its name.
  * @param definitions messages and enums in the syntax of a .proto file. They are parsed on first use, not at the start.
  */
 export function protoFile(definitions: string): <Decoded = never>(name: string) => MessageType<Decoded> {

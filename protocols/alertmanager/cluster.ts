@@ -12,6 +12,7 @@ const file = protoFile(`
 const partType = file<StatePart>('Part')
 const fullStateType = file<{ parts: StatePart[] }>('FullState')
 
+/** A plain copy of a decoded part. An empty `data` may be protobufjs' default value, so it is replaced by bytes. */
 const partOf = ({ key, data }: StatePart): StatePart => ({ key, data: data.length === 0 ? new Uint8Array(0) : data })
 
 export const encodePart = (part: StatePart): Uint8Array => partType.encode(part)

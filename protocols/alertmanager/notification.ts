@@ -36,6 +36,7 @@ export function notificationKey(groupKey: string, { groupName, integration, inde
   return `${groupKey}:${groupName}/${integration}/${index}`
 }
 
+// The first fields of an entry. MeshHead declares only these, so decoding it skips the others.
 const head = 'string group_key = 1; Receiver receiver = 2; Timestamp sent_at = 5;'
 const file = protoFile(`
   message MeshEntry { Entry entry = 1; Timestamp expires_at = 2; }

@@ -75,6 +75,7 @@ export function endedRecordOf(record: Silence, nowMs: number, tenantLabel: strin
   return {
     ...record,
     matcherSets: [[...ofTenant, markerOf(record.id)]],
+    // Peers keep the version with the later time, so this must be later even if the clock is behind
     updatedAtMs: Math.max(nowMs, record.updatedAtMs + 1),
     comment: endedComment,
     annotations: {},
@@ -86,6 +87,7 @@ export function readRecord({ id, matcherSets, createdBy, comment, annotations }:
   if (!comment.startsWith(prefix)) return { kind: 'unknown' }
   try {
     const fields = commentShape(JSON.parse(comment.slice(prefix.length)), '')
+    // The last matcher is the marker that `recordOf` has added
     const matchers = matcherSets[0]!.slice(0, -1)
     return { kind: 'running', schedule: { ...fields, id, matchers, createdBy, annotations } }
   } catch {

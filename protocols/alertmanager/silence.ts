@@ -27,6 +27,7 @@ export type MeshSilence = Readonly<{
   startsAtNs: bigint
   endsAtNs: bigint
   updatedAtNs: bigint
+  /** When the silence may be deleted. */
   expiresAtNs: bigint
   /**
    * Until when a peer may still send an older version of the silence, which must then be recognized as outdated; 0 if
@@ -37,6 +38,7 @@ export type MeshSilence = Readonly<{
   unknown: Uint8Array
 }>
 
+/** The index of each kind is the `type` of a Matcher message. */
 const kinds: readonly MatchKind[] = ['=', '=~', '!=', '!~']
 const nothing = new Uint8Array(0)
 
@@ -81,6 +83,7 @@ export function decodeSilence(message: Uint8Array): MeshSilence {
   const startsAtNs = timestampToNs(read.startsAt)
   const endsAtNs = timestampToNs(read.endsAt)
   const updatedAtNs = timestampToNs(read.updatedAt)
+  // Peers before 0.32 send no sets. The message itself then serves as the only set, because it has `matchers` too.
   const sets = read.matcherSets.length > 0 ? read.matcherSets : read.matchers.length > 0 ? [read] : []
   const silence: Silence = {
     id: read.id,
@@ -115,6 +118,7 @@ export const encodeSilence = (mesh: MeshSilence): Uint8Array => encodeDelimited(
 /** The size that Alertmanager compares with its limit: without the length, and with the matchers counted once. */
 export const silenceBytes = (mesh: MeshSilence): number => encodeMesh(mesh, { whole: false }).length
 
+/** @param whole false leaves out the old field for matchers and `remember`, which do not count towards the limit. */
 function encodeMesh(mesh: MeshSilence, { whole }: Readonly<{ whole: boolean }>): Uint8Array {
   const { silence } = mesh
   const matcherSets = silence.matcherSets.map((set) => ({

@@ -11,10 +11,11 @@ import { replicaTagBytesMax } from '../../src/core/model/senders/replica-tag.ts'
 import { corrupt } from './batch-columns.ts'
 
 export class AnnouncementReader {
+  /** The ref of the current announcement. Each is stored as the distance from the previous one, starting at −1. */
   ref = -1
   /** When the series was created; 0 if this is not known. */
   createdUs = 0
-  /** The canonical label bytes are labels[0, to). Only valid until the next call. */
+  /** The encoded labels (src/core/model/label-bytes.ts) are labels[0, to). Only valid until the next call. */
   labels = new Uint8Array(1024)
   to = 0
   #view = viewOf(this.labels)

@@ -5,7 +5,7 @@
 // applied their parts. A publisher is one run of a writing node, and a sequence is its number for a record.
 import type { ShardId } from '../../src/core/model/ids.ts'
 
-/** Identifies a record that its writer still keeps, usually in its spool while the log is unavailable. */
+/** Identifies a record that its writer still keeps, usually in its spool: on its own disk, while the log is down. */
 export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>
 
 /** The entries [from, to) of a record. Its histograms are numbered after its floats. */

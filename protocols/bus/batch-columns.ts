@@ -1,5 +1,6 @@
 // The compact format of a write batch's columns. A scraped sample takes three to nine bytes instead of twenty, so there
-// is less to checksum, write and store.
+// is less to checksum, write and store. A write batch is one record of a shard's log. It has a column each for the
+// samples' values, times and refs, the numbers that stand for their series.
 //
 //   runs     a column of integers as arithmetic sequences: uvarint count, varint (first − last of the previous run),
 //            and varint step if count > 1.
@@ -112,6 +113,7 @@ function readVarint(reader: VarintReader): number {
 }
 
 const wholeBytes = [1, 2, 3, 4, 6] as const
+/** By tag: the bytes of data that a value takes. */
 const payloadBytes = Uint8Array.from([0, ...wholeBytes, ...wholeBytes, 2, 4, 4, 4, 8])
 
 /** Appends the tags of values[0, n), and then their data. `bits` is the same memory as `values`. */
@@ -130,11 +132,13 @@ export function packValues(values: Float64Array, bits: Uint32Array, n: number, o
     // signed, because V8 would make objects for the larger unsigned numbers until it has fully optimized this loop
     const low = bits[i * 2]! | 0
     const high = bits[i * 2 + 1]! | 0
+    // The tag of a repeated value is 0, which the `fill` above has written
     if (low === lowBefore && high === highBefore) continue
     lowBefore = low
     highBefore = high
     const value = values[i]!
     let tag = 15
+    // The last condition excludes −0, which an integer would turn into 0
     if (Math.floor(value) === value && value <= wholeMax && value >= -wholeMax && high !== -0x80000000) {
       let number = value - beforeWhole
       tag = 1
@@ -213,7 +217,7 @@ function hundredthsOf(value: number): number {
 }
 
 /**
- * Fills values[0, n) from bytes[at, end); `bits` is the same memory as `values`.
+ * Fills values[0, n) from bytes[from, end); `bits` is the same memory as `values`.
  * Throws PromhiveError STORAGE_CORRUPT if these are not exactly n values.
  */
 export function unpackValues(

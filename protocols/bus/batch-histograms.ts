@@ -16,6 +16,7 @@ import type { CounterReset, Span } from '../../src/core/model/histogram.ts'
 import { corrupt } from './batch-columns.ts'
 import { unpacked, type BatchHistogram } from './batch-parts.ts'
 
+/** The first bytes of MessagePack's types. In msgpackr's dialect, the bytes from 0x40 on are the ids of structures. */
 const tag = {
   firstStructure: 0x40,
   smallArray: 0x90,
@@ -29,7 +30,9 @@ const tag = {
   smallExt: 0xd4,
   array: 0xdd,
 } as const
+/** msgpackr's types of ext values. */
 const extension = { structure: 0x72, typedArray: 0x74 } as const
+/** The first byte of a typed array's data, which says that it is a Float64Array. */
 const float64Kind = 8
 const smallArrayMax = 15
 const listHeadBytes = 5
@@ -40,6 +43,7 @@ const spanBytesMax = 19
 /** A larger buffer is not reused for the next list. */
 const keptBytesMax = 256 << 10
 
+/** The first object of a structure begins with `definition`, and later ones with `id`. `bit` is for `#defined`. */
 type Structure = Readonly<{ id: number; bit: number; definition: Uint8Array }>
 
 function structureOf(index: number, keys: readonly string[]): Structure {
@@ -84,6 +88,7 @@ export class HistogramListWriter {
     const floats = positiveBuckets.length + negativeBuckets.length + (customBounds?.length ?? 0)
     out.reserve(sampleBytesMax + (positiveSpans.length + negativeSpans.length) * spanBytesMax + floats * 8)
     const { view } = out
+    // The head of the list is rewritten with each sample, because it has their number
     view.setUint8(0, tag.array)
     view.setUint32(1, ++this.count)
     let at = this.#putStructure(Math.max(out.length, listHeadBytes), structures.sample)
@@ -175,6 +180,7 @@ function putFloats(view: DataView, from: number, floats: Float64Array): number {
  * @param reused receives the buckets; without it, they are pooled (src/core/model/bucket-pool.ts).
  */
 export function unpackedHistograms(bytes: Uint8Array, reused: ReusedBuckets | null = null): readonly BatchHistogram[] {
+  // An empty list, or one that `HistogramListWriter` has not written, goes to the general codec
   if (bytes.length <= listHeadBytes || bytes[0] !== tag.array || bytes[listHeadBytes] !== tag.smallExt)
     return unpacked(bytes)
   const reader = new ByteReader(bytes, 1)
@@ -206,7 +212,7 @@ function readSample(reader: ByteReader, reused: ReusedBuckets | null): BatchHist
       negativeSpans: readSpans(reader),
       positiveBuckets: readFloats(reader, reused) ?? noBuckets,
       negativeBuckets: readFloats(reader, reused) ?? noBuckets,
-      // Not reused, because `unpooled` would not copy them
+      // Not in reused memory, because code that keeps a histogram copies only its buckets (`unpooled`)
       customBounds: readFloats(reader, null),
       counterReset: readByte(reader) as CounterReset,
     },
@@ -249,6 +255,7 @@ function readSpans(reader: ByteReader): readonly Span[] {
 function readFloats(reader: ByteReader, reused: ReusedBuckets | null): Float64Array | null {
   const { view, position } = reader
   if (readByte(reader) === tag.nil) return null
+  // The size is 1 + 8 × length, so the shift drops the byte of `float64Kind`
   const length = view.getUint32(position + 1) >>> 3
   let at = (reader.position = position + floatsHeadBytes)
   reader.need(length * 8)

@@ -1,5 +1,6 @@
-// The parts of a write batch besides float samples. Each is a list in msgpack, because they are too rare to need
-// columns.
+// The parts of a write batch (one record of a shard's log) besides float samples. Each is a list in msgpack, because
+// they are too rare to need columns. A ref is the number that stands for a series, after an announcement has given its
+// labels. A foreign block has series of all shards, such as one that Prometheus wrote, and replicas import it.
 import { messageOf } from '../../src/core/base/errors.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import type { Matcher } from '../../src/core/model/matcher.ts'
@@ -39,6 +40,7 @@ export type DeletionRequest = Readonly<{
   id: string
   startMs: number
   endMs: number
+  /** Whether it also applies to the blocks that other servers have uploaded to the bucket. */
   ofAllServers: boolean
   /** The external labels of its server; missing if that had no bucket. */
   owner?: readonly string[] | undefined
@@ -58,12 +60,14 @@ export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
  * decoded into, and then only valid until those are used again.
  */
 export type WriteBatch = Readonly<{
+  /** When the record was written. */
   appendedMs: number
   /**
    * How far samples may be behind the newest one; 0 to reject late ones. Part of the record, so that every reader
    * decides equally.
    */
   outOfOrderWindowMs: number
+  /** The number of float samples. */
   length: number
   refs: Uint32Array
   values: Float64Array
@@ -80,6 +84,7 @@ export type WriteBatch = Readonly<{
    * The origin (src/core/model/senders/sample-origin.ts) of each float, then of each histogram; null if all are plain.
    */
   origins: Uint8Array | null
+  /** The refs that the writer will not use until it announces them again. */
   released: Uint32Array
   histograms: readonly BatchHistogram[]
   exemplars: readonly BatchExemplar[]
@@ -141,6 +146,7 @@ export function unpackedExemplars(
   return { exemplars: items.slice(0, -1), limits: last.limits ?? null, origins }
 }
 
+/** Expands the runs into one origin for each sample: first those of the floats, then those of the histograms. */
 function originColumn(runs: readonly OriginRun[], floats: number, histograms: number): Uint8Array {
   const column = new Uint8Array(floats + histograms)
   runs.forEach(([floatFrom, histogramFrom, origin], i) => {

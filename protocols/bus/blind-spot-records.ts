@@ -32,7 +32,7 @@ export type SubjectState =
 type RecordHead = Readonly<{
   id: string
   kind: BlindSpotKind
-  /** Of two records with the same id, the higher version wins. It is the wall time, or one more than the last. */
+  /** Of two records with the same id, the higher version wins. It is the wall time, or the last version + 1. */
   version: number
 }>
 

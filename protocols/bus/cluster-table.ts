@@ -19,7 +19,10 @@ const formatOfLaterLogs = 2
 export const tableFormat = 3
 /** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
 const needs = '0.2.0'
-/** The newest format. It adds no field, but keeps older releases out of a hive that may have dense blocks. */
+/**
+ * The newest format. It adds no field, but keeps older releases out of a hive that may have dense blocks, whose more
+ * compact encoding they cannot read.
+ */
 export const denseTableFormat = 4
 const denseNeeds = '0.8.0'
 
@@ -47,7 +50,8 @@ export type ClusterNode = Readonly<{
   retentionRules?: StatedRules | undefined
   state: NodeState
   /**
-   * The newest incarnation of the node. All older ones are fenced. Missing if an older version wrote the table last.
+   * The newest run of the node's process. Older ones may no longer act as members. Missing if an older version wrote
+   * the table last.
    */
   incarnation?: Incarnation | undefined
 }>
@@ -82,7 +86,7 @@ export type OwedSamples = Readonly<{ nodes: readonly NodeId[]; toMs: number }>
 
 /**
  * Replicas that have the lost log up to offset `base`. The new log first continued from there, but while their nodes
- * were down, it was rebased on a replica with fewer records.
+ * were down, it was made to continue from a replica with fewer records. So they have records that the hive lacks.
  */
 export type DivergedReplicas = Readonly<{ nodes: readonly NodeId[]; base: Offset }>
 
@@ -110,10 +114,11 @@ export type TableRow = Readonly<{
   ready: readonly NodeId[]
   /** Nodes that are building a replica (learners). */
   learning: readonly NodeId[]
+  /** Nodes that serve the records still in the log while all in-sync replicas are down. They lack older samples. */
   partial?: readonly NodeId[] | undefined
   /**
-   * Set while the planner wants to remove a replica: the nodes that have since checked their own replica, and found it
-   * intact and complete.
+   * Set while the planner (the node that assigns replicas) wants to remove a replica: the nodes that have since checked
+   * their own replica, and found it intact and complete.
    */
   verified?: readonly NodeId[] | undefined
   /** Nodes in `ready` that have been down for long, and so lack newer samples. Releases up to 0.7 drop this field. */
@@ -128,7 +133,7 @@ export type TableRow = Readonly<{
  */
 export type LocalInstance = Readonly<{ hash: number; node: NodeId }>
 
-/** A node as a backup has it: by its names, and with the `hash` of each of its records of local targets. */
+/** How a backup remembers which node had which local targets: its names, and the `hash` of each `LocalInstance`. */
 export type NamedOwner = Readonly<{ name: string; formerNames: readonly string[]; hashes: readonly number[] }>
 
 export type ClusterTable = Readonly<{
@@ -158,8 +163,9 @@ export type ClusterTable = Readonly<{
    * differ.
    */
   split?: Readonly<{ from: number; to: number }> | undefined
+  /** By slot: the node that runs the targets and rule groups that hash to it; 0 if the slot is unassigned. */
   work: readonly NodeId[]
-  /** See cluster/placement/local-targets.ts. Releases up to 0.7 drop this field, and its nodes then write it again. */
+  /** See cluster/placement/local-targets.ts. Releases up to 0.7 drop this field; newer nodes then write it again. */
   localInstances?: readonly LocalInstance[] | undefined
   /** In a restored hive: the nodes of the backup that have not joined yet. Releases up to 0.9 drop this field. */
   awaitedOwners?: readonly NamedOwner[] | undefined
@@ -302,6 +308,7 @@ export function logOf({ logs }: TableRow): Offset {
 /**
  * The memory for the series of one shard. Each node's memory is divided among its replicas, and the smallest share
  * counts. Infinity if no node has a limit; null if a member runs a release without limits.
+ * @param shard matters only during a split. It owns 1 / `modulusOf(shard)` of all series.
  */
 export function shardHeadBytes({ nodes, rows }: ClusterTable, shard: ShardId = 0): number | null {
   // While shards split, some have twice the series of others. So each replica counts by its size relative to `shard`.

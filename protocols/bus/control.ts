@@ -97,19 +97,19 @@ export const channels = {
    * group.
    */
   flushGroup: channel<string, readonly RouteStatus[]>('routes.flush', orderDeadlineMs),
-  /** Only members of a hive answer. */
+  /** The state of the node's replicas. Only members of a hive answer. */
   shardReplicas: channel<null, readonly ReplicaStatus[]>('hive.copies'),
-  /** Only members of a hive with a bucket answer. */
+  /** The state of the node's work on the bucket. Only members of a hive with a bucket answer. */
   historyWork: channel<null, readonly HistoryWork[]>('history.work'),
-  /** Only members of a hive answer, since release 0.9. */
+  /** When each metric was last read. Only members of a hive answer, since release 0.9. */
   metricUse: channel<null, readonly MetricUseRow[]>('metrics.use'),
-  /** Only members of a hive answer, since release 0.10. */
+  /** The time and samples that the node's queries have taken. Only members of a hive answer, since release 0.10. */
   queryCosts: channel<CostTableRequest, readonly CostEntry[]>('queries.costs'),
 } as const
 
 /**
- * The subject on which a node of a hive responds to a channel's requests from other nodes. Each piece has some items of
- * the list.
+ * The subject on which a node of a hive responds to a channel's requests from other nodes. The response comes in
+ * pieces, each with some items of the list.
  */
 export function statusSubject<Q, Item>(
   node: number,

@@ -1,11 +1,13 @@
-// What nodes exchange about saved documents (src/replication/documents.ts).
+// What nodes exchange about the documents that users save, such as dashboards and rule groups
+// (src/replication/documents.ts).
 import type { NodeId } from '../../src/core/model/ids.ts'
 
 /** One version of a document. src/config/saved/history.ts stores it in the same form. */
 export type Version = Readonly<{
   id: string
+  /** The ids of the versions that this one replaces. */
   parents: readonly string[]
-  /** Larger than the generation of every parent. */
+  /** Orders the versions of a document: it is larger than the generation of every parent. */
   generation: number
   /** The hash of the document's text; '' for a deletion. */
   hash: string

@@ -1,8 +1,11 @@
 // The message that each node publishes once per second (actors/membership/node-membership.ts).
+//
+// A slot is a unit of work: targets and rule groups fall into slots by a hash, and each slot is assigned to a node.
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { SpooledId } from './append-report.ts'
 
 export type ClockReading = Readonly<{
+  /** The sender. */
   number: NodeId
   wallMs: number
   /** For how long the sender's clock has neither jumped nor been in doubt. */
@@ -26,7 +29,7 @@ export type DiskReport = Readonly<{
   replicas: readonly ReplicaSize[]
   /** The number of shards in the hive when the replicas were measured. */
   shards: number
-  /** What the replicas have yet to import from foreign blocks. Release 0.4 does not send it. */
+  /** What the replicas have yet to import from blocks that are not divided by shard. Release 0.4 does not send it. */
   pending?: readonly PendingSize[]
 }>
 
@@ -46,7 +49,9 @@ export type LatencyReport = Readonly<{
   sentMs: number
   /** Lets `node` measure its round trip: the `sentMs` of its last heartbeat, plus the time since that arrived. */
   echo?: Readonly<{ node: NodeId; sentMs: number }>
+  /** The median of the sender's recent round trips to other nodes. */
   roundTripMs?: number | undefined
+  /** How long a sync of the sender's disk takes. */
   syncMs?: number | undefined
   slow?: SlowPart | undefined
 }>
@@ -68,7 +73,7 @@ export type Heartbeat = ClockReading &
     targets?: number
     /**
      * Scrape jobs that this node leaves to others, because its service discovery is failing or it cannot reach their
-     * targets. A backlogged node lists its other jobs too, and '' for its rule groups and tasks.
+     * targets. A node with `isBacklogged` lists its other jobs too, and '' for its rule groups and tasks.
      */
     unseen?: readonly string[]
     scrapes?: ScrapeTrouble
@@ -76,7 +81,7 @@ export type Heartbeat = ClockReading &
     costs?: WorkCosts
     /** The shards that this node believes it leads. */
     firsts: readonly ShardId[]
-    /** The epoch of the sender's incarnation. Missing while the process is starting. */
+    /** Grows with each start of the sender's process. Missing while the process is starting. */
     epoch?: number
     /** Revision of this node's table. */
     revision: number
@@ -88,7 +93,10 @@ export type Heartbeat = ClockReading &
     isFull?: true
     /** The sender's new samples wait behind older ones on its disk (actors/membership/backlogged-nodes.ts). */
     isBacklogged?: true
-    /** As in append-report.ts, for the queries that get no report from the sender. */
+    /**
+     * The newest records that the sender has acknowledged to clients, and that replicas may lack. Queries use this if
+     * they get no report (append-report.ts) from the sender.
+     */
     unapplied?: readonly SpooledId[]
     /** Releases up to 0.5 omit it. */
     latency?: LatencyReport

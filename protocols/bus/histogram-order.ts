@@ -7,9 +7,11 @@ type Timed = Readonly<{ timeMs: number }>
 const noIndexes = new Int32Array(0)
 
 /**
- * The number under which the entries of a ref are ordered. A series has several refs in a record if its line has
- * changed between two scrapes. The servers of an HA pair stay apart, because each is in order only on its own.
+ * The number under which the entries of a ref (a writer's number for a series) are ordered. A series has several refs
+ * in a record if its line has changed between two scrapes. The servers of an HA pair stay apart, because each is in
+ * order only on its own. `~ref` is negative, so it differs from every `series`.
  * @param series a number from 0 on that the refs of one series share.
+ * @param replicas by ref: which server of an HA pair has sent the series; 0 if it is not from a pair.
  */
 export function orderKey(ref: number, series: number | undefined, replicas: Uint32Array | undefined): number {
   return series === undefined || replicas?.[ref] ? ~ref : series
@@ -27,6 +29,7 @@ export class HistogramOrder {
   #next: Map<number, number> | null = null
   /** By index, the index of the same series' next histogram, or −1. */
   #following = noIndexes
+  /** By index: 1 if `before` has already handed out the histogram. */
   #taken: Uint8Array | null = null
 
   /** @param seriesOf returns a number for the series of a histogram. */
@@ -38,6 +41,7 @@ export class HistogramOrder {
     this.#oldestMs = oldestMs
   }
 
+  /** Fills `#following`, and returns the index of each series' first histogram. */
   #link(): Map<number, number> {
     const next = new Map<number, number>()
     this.#following = new Int32Array(this.#histograms.length)

@@ -25,28 +25,28 @@ export type Coverage = Readonly<{
   observedMs: number
   localSources: readonly LocalSource[]
   bucketSources: readonly number[]
-  /** The keys of `Observation.uncut`. */
+  /** Keys for the samples in the heads of idle shards, which never cut them into blocks (`Observation.uncut`). */
   uncut: readonly string[]
-  /** The number of `Observation.deletions`. */
+  /** The number of deletions that the storage had applied. */
   deletions: number
-  /** The end of the bucket's blocks, and of the windows for which the heads were looked at. */
+  /** The end of the bucket's blocks. */
   uploadedUntilMs: number
+  /** The end of the windows (the time ranges of blocks) for which the heads were checked for samples. */
   headsUntilMs: number
   /** Times at which the bucket may have samples that the storage lacks. */
   uncovered: readonly TimeSpan[]
   /** Times at which the storage may have samples that the bucket lacks. */
   pending: readonly TimeSpan[]
-  /**
-   * The bucket's blocks in the storage's time, and the pending times at which it has lost one. Release 0.3 recorded
-   * neither.
-   */
+  /** The bucket's blocks for the times that the storage still has. Release 0.3 recorded neither this nor `lost`. */
   expected?: readonly ExpectedBlock[]
+  /** The pending times at which the bucket has lost a block. */
   lost?: readonly TimeSpan[]
 }>
 
 /**
- * `owner`: the external labels of the deletion's server. Only deletions that come from a shard's ledger have
- * `isInherited` and `bucket`, which `DeletionRequest` in batch-parts.ts explains.
+ * A deletion applies to the blocks with the external labels `owner`, or with `ofAllServers` to all blocks.
+ * Only those from a shard's own list of applied deletions have `bucket`, the address of the bucket that they were made
+ * for, and `isInherited`, which says that they came with a backup or a joining node.
  */
 export type Deletion = TimeSpan &
   Readonly<{

@@ -22,6 +22,7 @@ export type IncidentStatus = Readonly<{
   version: number
   /** Names the rule that will end the incident; '' if the embedded Alertmanager will. */
   ruleKey: string
+  /** Null while the incident lasts. */
   end: IncidentEnd | null
 }>
 
@@ -77,7 +78,10 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
  */
 export type RecordedDeployment = Readonly<{ atMs: number; text: string; labels: Labels }>
 
-/** Explains the resolution at `endMs`. It does not apply to a later end of an incident that was reopened. */
+/**
+ * Says that the alert resolved at `endMs` because its data ended. It does not apply to a later end of an incident that
+ * was reopened.
+ */
 export type RecordedDataEnd = Readonly<{
   endMs: number
   cause: DataEnd['cause']
@@ -93,6 +97,7 @@ export type IncidentRecord = Readonly<{
   source: 'rule' | 'posted'
   /** Only decides whose share of the storage the incident uses. Who may see it depends on its labels. */
   tenant: string
+  /** Null if the alert has not fired. */
   firedMs: number | null
   status: IncidentStatus
   details: IncidentDetails
@@ -112,8 +117,8 @@ export type IncidentRecord = Readonly<{
 }>
 
 /**
- * `beganMs`: when the recording of incidents began. `floors`: for each group of incidents, those that ended up to this
- * time were evicted (src/analysis/incidents/eviction.ts).
+ * `beganMs`: when the recording of incidents began. `floors`: for each tenant or rule (a `group`), the incidents that
+ * ended up to this time were evicted to save space (src/analysis/incidents/eviction.ts).
  */
 export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (readonly [group: string, endMs: number])[] }>
 

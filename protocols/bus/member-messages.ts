@@ -11,7 +11,10 @@ import type { Generation } from './nats-generation.ts'
 
 /** The name of a message follows this path. */
 export const memberPath = '/promhive/member/'
-/** Carries `lineageOf` in the requests of peer-message.ts. */
+/**
+ * In the requests of peer-message.ts: the sender's lineage, an id that changes when an operator orders the hive to
+ * continue without dead nodes. Only nodes with the same lineage may exchange tables and samples.
+ */
 export const lineageHeader = 'x-promhive-lineage'
 
 /** The peer port of a node. Only that node raises `version`, when its address changes. */
@@ -29,7 +32,7 @@ export type Greeting = Readonly<{
   preparation: Readonly<{ id: string; isSaved: boolean }> | null
   /** Why the sender cannot run a NATS server; '' if it can. */
   problem: string
-  /** A digest of the files of `promhive add`; '' if the sender has none. */
+  /** A digest of the files of targets that `promhive add` writes; '' if the sender has none. */
   targetsDigest: string
   /** A digest of the Alertmanager's configuration; '' if the sender has none. */
   routesDigest: string
@@ -60,6 +63,7 @@ export type Introduction = Readonly<{
  * configuration.
  */
 export type TargetFile = Readonly<{ path: string; modifiedMs: number; base64: string | null }>
+/** A file of the service: the installation of Promhive on the member's machine. */
 export type ServiceFile = Readonly<{ path: string; base64: string; isSecret: boolean }>
 /** `skipped`: files and directories that exist, but cannot be read. */
 export type ServiceFiles = Readonly<{ files: readonly ServiceFile[]; skipped: readonly string[] }>

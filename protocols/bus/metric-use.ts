@@ -8,7 +8,10 @@ export type MetricUseRow = Readonly<{
   name: string
   /** How long the metric has been observed. */
   observedMs: number
-  /** The observed time since a flood of selectors made a worker forget some reads; null if that has not happened. */
+  /**
+   * A storage worker remembers a bounded number of selectors, and forgets some reads if there are more. This is the
+   * observed time since that last happened; null if it never has.
+   */
   sinceLossMs: number | null
   /** How long it has been missing from the heads; 0 while they have it. */
   absentMs: number

@@ -11,6 +11,7 @@ export type Generation = Readonly<{
   root: string
   /** Random. It names the storage of the servers, and selects their certificate authority. */
   id: string
+  /** Grows with each generation. */
   number: number
   /** `name` is that of the server in NATS, which must stay the same if its node is renamed. */
   servers: readonly Readonly<{ node: NodeId; name: string }>[]
@@ -41,6 +42,7 @@ export type Relation = 'same' | 'newer' | 'older' | 'diverged' | 'foreign'
 export function relationOf(other: Generation, own: Generation): Relation {
   if (other.root !== own.root) return 'foreign'
   if (other.id === own.id) return 'same'
+  // Compares the takeovers that both have: one that `own` lacks is compared with itself
   if (other.takeovers.some((takeover, i) => takeover.id !== (own.takeovers[i] ?? takeover).id)) return 'diverged'
 
   const lead = other.takeovers.length - own.takeovers.length || other.number - own.number

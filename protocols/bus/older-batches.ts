@@ -1,6 +1,6 @@
 // Reads the forms of write batches that only old logs contain. Early batches of the second version lack the creation
 // times of series. Those of the first version have plain columns, aligned to multiples of 8 so that typed arrays can be
-// views of the record.
+// views of the record. A ref is the number that stands for a series, and an announcement gives its labels.
 //
 //   ┌ header 48 B ┬ window ┬ values f64[n] ┬ times f64[n] or runs ┬ refs u32[n] ┬ released u32[] ┬ …
 //   … ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┐
@@ -42,6 +42,7 @@ export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
   const n = view.getUint32(8, true)
   const runs = view.getUint32(12, true)
   const announcements = view.getUint32(24, true)
+  // The bytes of histograms, exemplars and deletions
   const sizes = [view.getUint32(28, true), view.getUint32(32, true), view.getUint32(40, true)] as const
   const released = view.getUint32(44, true)
   const valuesAt = headerBytes + (flags & hasOutOfOrderWindow ? 8 : 0)
@@ -67,6 +68,7 @@ export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
     times = new Float64Array(buffer, base + timesAt, n)
   }
   let at = tailAt
+  // Each call takes the next part, so the calls below must keep the order of the format
   const part = (length: number): Uint8Array => record.subarray(at, (at += length))
   return {
     appendedMs: view.getFloat64(16, true),
@@ -108,7 +110,8 @@ export function fromUndatedAnnouncements(bytes: Uint8Array): Uint8Array {
 
 /**
  * Writes announcements in today's form, with a creation time of 0.
- * @param readHead reads what precedes the length of the label bytes.
+ * @param readHead reads what precedes the length of the label bytes. `refStep` is the number of refs skipped since the
+ * previous announcement; `prefix` and `suffix` count the label bytes that are repeated from it.
  */
 function converted(
   bytes: Uint8Array,

@@ -11,25 +11,28 @@ import { denseTableFormat, nodeOf, type ClusterNode, type ClusterTable } from '.
  */
 export const firstFormats = {
   // Release 0.2
-  /** Series of HA pairs are appended without replica tags. */
+  /** Series of HA pairs are appended without the tag that says which server has sent them. */
   replicaTags: 2,
   /** Shards do not split. */
   splits: 2,
-  /** Queries are planned with plain leaves: such a node would ignore a leaf's operations, and cannot run a pushdown. */
+  /** Queries are planned with plain leaves: such a node cannot run further operations, such as joins, with a leaf. */
   leafOperations: 2,
   /** Nodes send all their targets and metadata, instead of counts and metadata by job. */
   targetCounts: 2,
 
   // Release 0.3
-  /** Memory is counted by accounting 1. */
+  /** The memory of series is counted by the rules of release 0.2 (version 1), in which ended series free none. */
   accounting: 3,
   /** Such a node is asked neither to verify its replicas nor to serve repairs. */
   repairs: 3,
-  /** Replicas read foreign blocks instead of importing them, so a joining node sends its blocks to all others. */
+  /**
+   * Replicas read foreign blocks (those with series of all shards) instead of importing them, so a joining node sends
+   * its blocks to all others.
+   */
   blockImports: 3,
   /** The planner does not wait for the disk report of such a node. */
   diskReports: 3,
-  /** Samples have no origin, and the servers of HA pairs are not elected. */
+  /** Samples do not say what kind of sender they come from, and the servers of HA pairs are not elected. */
   origins: 3,
   /** Queries are not isolated from unfinished appends, because such a node would ignore the isolation. */
   isolation: 3,
@@ -37,21 +40,21 @@ export const firstFormats = {
   writtenMetadata: 3,
 
   // Release 0.5
-  /** Records of rules are not published, and only those that this process has written are up to date. */
+  /** The stored state of rules is not published, and only what this process has written is up to date. */
   ruleRecords: 4,
   /** Such a node is not asked for incidents. */
   incidents: 4,
 
   // Release 0.6
-  /** A request has the whole isolation of its query, not only the part for its shards. */
+  /** A request lists all unfinished appends that its query must not see, not only those of its shards. */
   shardIsolation: 5,
 
   // Release 0.8
-  /** All blocks are plain. */
+  /** All blocks keep Prometheus' encoding, and none gets the more compact, dense one. */
   denseBlocks: 6,
 
   // Release 0.9
-  /** The machines of local targets are also recorded by labels, and probes are placed by slot. */
+  /** The machines of local targets (such as localhost) are also recorded by labels, and probes are placed by slot. */
   localInstances: 7,
   /** Samples of HA pairs are judged by the rule of releases 0.3 to 0.8 (older-origins.ts). */
   pairLookups: 7,
@@ -67,7 +70,7 @@ export const firstFormats = {
   // Release 0.10
   /** The label `__promhive_node__` acts only through the records of local targets, which such a node follows too. */
   nodeLabels: 8,
-  /** Such a node is not asked for its local targets before an assignment. */
+  /** Such a node is not asked for its local targets before an operator assigns them to a node. */
   localTargetLists: 8,
   /** All newer nodes check for silent senders, because such a node may own that task. */
   blindSpots: 8,

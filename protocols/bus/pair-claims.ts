@@ -1,14 +1,15 @@
 // The request and the result of an election between the two servers of an HA pair (src/ingest/ha-pairs/election/).
+// Both scrape the same targets and send them by remote write. For each target and time, one is elected as the leader.
 
 /** Describes the samples that one remote-write request has of one target from one server (a source). */
 export type Claim = Readonly<{
-  /**
-   * The tenant's labels, and hashes of the labels that identify the pair and the target
-   * (src/ingest/ha-pairs/election/sources.ts).
-   */
+  /** The tenant's labels. */
   tenant: string
+  /** A hash of the labels that identify the pair, such as `cluster` (src/ingest/ha-pairs/election/sources.ts). */
   site: number
+  /** A hash of the labels that identify the target. */
   target: number
+  /** Names the server of the pair that has sent the samples. */
   replica: string
   /** The distinct timestamps, ascending; at least one. */
   times: readonly number[]
@@ -19,7 +20,7 @@ export type Claim = Readonly<{
    * samples show the scrape interval, and its rank shows which servers send equal series.
    */
   probe: Probe | null
-  /** The samples have waited for so long that the leader is not expected to cover them. */
+  /** The samples have waited for so long that the leader is no longer expected to send its own for these times. */
   isOverdue: boolean
   /**
    * The last result that the receiver has for this source. It lets an election continue after a restart, or on another

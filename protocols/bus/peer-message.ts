@@ -2,6 +2,10 @@
 // is down, such as parts of queries and the files of replicas. Requests and responses are msgpack, with columns in
 // binary. Nodes of different versions work together, so the names of kinds and fields must not change.
 // peer-responses.ts has the response to each kind.
+//
+// A spooled record waits on its writer's disk because NATS has not accepted it. A hint is a copy of it that is sent
+// directly to replicas. A partial replica lacks the records that the log no longer has, and a loss is a time range in
+// which a replica may lack samples.
 import {
   messageOf,
   PromhiveError,
@@ -34,7 +38,7 @@ export type ReadOptions = Readonly<{
   offsets: readonly Offset[]
   /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
   isLookedUp: boolean
-  /** `offsets` cover all acknowledged records, so a follower may respond as soon as it has reached them. */
+  /** `offsets` cover all acknowledged records, so a replica need not be the leader to respond once it has them. */
   isIndexed?: boolean
   /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
   isLastAttempt: boolean
@@ -71,8 +75,8 @@ export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
      */
     query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
     /**
-     * Asks for a number after the workers' responses: how many ms they have run the operation. Releases before 0.10 add
-     * none, so this is only for operations that never respond with a number.
+     * Asks the node to append one number to the list of its workers' responses: for how many ms they have run the
+     * operation. Releases before 0.10 append none, so this is only for operations that never respond with a number.
      */
     reportsWork?: boolean
   }>
@@ -142,7 +146,10 @@ export type PeerView = Readonly<{
   isForgotten: readonly boolean[]
   /** The wall time up to which the replica has all records; 0 if unknown. */
   completeMs: readonly number[]
-  /** The newest spooled record of each shard that has unapplied ones. Other shards have no entry. */
+  /**
+   * The newest spooled record of each shard that has unapplied ones: acknowledged to a client, but not yet acked by a
+   * replica. Other shards have no entry.
+   */
   kept: readonly SpooledId[]
   /** The members that the node is in contact with. Set only if its NATS servers lack the hive's table. */
   here?: readonly NodeId[]

@@ -15,8 +15,9 @@ import type {
 import type { ImportState } from './repair-messages.ts'
 
 /**
- * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series'
- * newest timestamp. `sequence` is the sequence number of the publisher's last record.
+ * The valid refs (the numbers that stand for series) of one publisher, which is one run of a writing node. `records`
+ * give the labels of its series and hold at most one sample for each, with the series' newest timestamp. `sequence` is
+ * the sequence number of the publisher's last record.
  */
 export type AnnouncedBefore = Readonly<{ publisher: number; sequence: number; records: readonly Uint8Array[] }>
 /** A checkpoint from which a reader can start: the refs of a shard that are valid after the record at `offset`. */
@@ -27,7 +28,7 @@ export type GroupDigests = Readonly<{
   groups: readonly (readonly [key: string, digest: number])[] | null
   drains?: Drains
 }>
-/** By step. */
+/** The responses between embedded Pushgateways, by the `step` of the request. */
 export type PushgatewayResponses = Readonly<{ digests: GroupDigests; read: Uint8Array; pull: GroupDigests | null }>
 
 /** Whether the responding node reaches the requesting one, and whether it is available itself (/-/available). */
@@ -37,7 +38,7 @@ export type Reachability = Readonly<{ isReached: boolean; isAvailable: boolean }
 export type PeerResponses = Readonly<{
   /** One response of the operation for each storage worker that has run it. */
   ask: unknown[]
-  /** The shards whose hints were refused. */
+  /** The shards that have refused hints: records that are sent directly to replicas while NATS is down. */
   early: readonly ShardId[]
   gossip: GossipResponse
   rules: GossipResponse
@@ -62,6 +63,7 @@ export type PeerResponses = Readonly<{
   base: Base | null
   /** Encoded as on NATS (src/replication/sending/sent-positions.ts). Null if the node knows none. */
   sent: Uint8Array | null
+  /** The node's uptime in milliseconds. */
   ping: number
   /** Undefined from releases before 0.8. */
   reach: Reachability | undefined

@@ -11,7 +11,10 @@ export type CostEntry = Readonly<{
   queries: number
   ms: number
   samples: number
-  /** The most time that the totals may lack, because the key may have been dropped before. 0 if they are exact. */
+  /**
+   * A table keeps a bounded number of keys, so this one may have been dropped before. This is the most time that the
+   * totals may lack for that reason; 0 if they are exact.
+   */
   missedMs: number
 }>
 

@@ -1,5 +1,7 @@
 // What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know
 // none of it.
+//
+// A foreign block has series of all shards, such as one that Prometheus wrote. Each replica imports its own from it.
 import type { Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { Cutoffs } from '../../src/core/model/retention/cutoffs.ts'
 import type { BatchDeletion } from './batch-parts.ts'
@@ -29,7 +31,7 @@ export type ReplicaSummary = Readonly<{
   losses: readonly Loss[]
   /** The times whose samples are all in blocks: after what retention has removed, and before the head. */
   settled: TimeSpan
-  /** Changes with each deletion that the replica applies. */
+  /** A number that changes with each deletion that the replica applies. */
   deletions: number
   /** Set if retention rules act, or have acted, on the replica: it may lack samples before these cutoffs. */
   cutoffs?: Cutoffs | undefined

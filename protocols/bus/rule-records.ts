@@ -47,7 +47,7 @@ export type RuleRecord = Readonly<{
   lackedMs: number
   /** Pending, firing and recently resolved alerts. */
   alerts: readonly Alert[]
-  /** The hashes of the series that the rule has written and not ended. */
+  /** The hashes of the series that the rule has written, and not yet ended with a staleness marker. */
   series: Float64Array
 }>
 

@@ -1,4 +1,5 @@
-// Which series a shard has. Shard `s` has those whose placement hash is `s` modulo the shard's modulus, a power of two.
+// Which series a shard has. The placement hash is a hash of a series' labels.
+// Shard `s` has the series whose placement hash is `s` modulo the shard's modulus, a power of two.
 // A split doubles the modulus of one shard, the parent, and gives half of its series to a new shard, the child. Shards
 // split in the order of their numbers (linear hashing), so the number of shards alone determines every modulus:
 //
@@ -24,6 +25,7 @@ export function powerOfTwoAbove(n: number): number {
 /** The modulus of a shard while there are `total` shards. */
 export function modulusOf(shard: ShardId, total: number): number {
   const level = powerOfTwoBelow(total)
+  // The first `total - level` shards have split, and those from `level` on are their children
   return shard < total - level || shard >= level ? 2 * level : level
 }
 
@@ -31,6 +33,7 @@ export function modulusOf(shard: ShardId, total: number): number {
 export function shardOfHash(hash: number, total: number): ShardId {
   const level = powerOfTwoBelow(total)
   const shard = hash & (2 * level - 1)
+  // If that child does not exist yet, its parent still has the series
   return shard < total ? shard : shard - level
 }
 

@@ -94,7 +94,10 @@ export type RuleGroupStatus = Readonly<{
   lastEvaluationMs: number
   /** The end of a pause; undefined if the group is not paused. */
   pausedUntilMs?: number
-  /** Until then, alerts from before a downtime cannot end; undefined if there is no such warm-up. */
+  /**
+   * After a time in which nothing was scraped, queries lack recent samples for a while, which would resolve alerts
+   * falsely. So the group keeps its earlier alerts until this time. Undefined if there is no such warm-up.
+   */
   warmUpUntilMs?: number
   /** In a hive: which node does this work and why, if that is unusual. */
   ownerReason?: string
@@ -125,13 +128,13 @@ export type EmptySelector = Readonly<{
   reason: 'unknown' | 'ended' | 'labels'
   message: string
   lastSampleMs?: number
-  /** A target that is up, and should expose the metric. */
+  /** A target that is up and should expose the metric, but does not. */
   vanished?: Readonly<{ metric: string; job: string; instance: string }>
 }>
 export type RecordingRuleStatus = RuleCommon &
   Readonly<{
     kind: 'recording'
-    /** Metadata of the rule's series, with auto-recording-metadata. */
+    /** Metadata of the rule's series, if the feature auto-recording-metadata is enabled. */
     metadata?: Metadata
   }>
 export type AlertingRuleStatus = RuleCommon &

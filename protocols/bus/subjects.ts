@@ -14,9 +14,9 @@ import { requestSubject, streamSubject, topic, type JsonBytes, type JsonText } f
 
 /**
  * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
- * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in
- * `offsets`. `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
- * `epoch` is that of the writer's newest incarnation; older releases omit it.
+ * `refusals` (rejected samples) and `partial` (acks from replicas that lack older samples) name an ack by the index of
+ * its shard in `offsets`. `moduli[n]` is the modulus of the nth ack's shard, which doubles with each split; 1 if it is
+ * missing. `epoch` is that of the writer's newest process, and grows with each start; older releases omit it.
  */
 export type AckBatch = {
   epoch?: number
@@ -43,7 +43,7 @@ export type ListedLocalTarget = Readonly<{ job: string; instance: string; labels
  */
 export type RetentionCutoff = Readonly<{ limit: string; fromMs: number }>
 
-/** Sentences for the status of the hive about a node's losses and pending imports. */
+/** Sentences for the status of the hive about a node's losses (times that it may lack) and pending imports. */
 export type LossReport = Readonly<{ node: NodeId; texts: readonly string[]; warnings?: readonly string[] }>
 
 export type NamedChecksums = readonly (readonly [name: string, checksum: number])[]
@@ -92,11 +92,14 @@ export const subjects = {
   /** Returns the address of the process that already runs as this node. Without a response, the requester starts. */
   process: (hive: string, node: NodeId) => requestSubject<null, string>(`hive.process.${hive}.${node}`),
   /**
-   * Takes the checksum that the requester knows, and returns null if that is current. Without a
-   * response, the last inventory stays in use.
+   * Requests the node's inventory: its targets and rule groups. Takes the checksum that the requester knows, and
+   * returns null if that is current. Without a response, the last inventory stays in use.
    */
   inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
-  /** Returns the receiver's targets with these values of `instance`. Without a response, an assignment fails. */
+  /**
+   * Returns the receiver's targets with these values of `instance`. Without a response, an operator's order to assign
+   * them to a node fails.
+   */
   localTargets: (node: NodeId) =>
     requestSubject<readonly string[], readonly ListedLocalTarget[]>(`hive.local-targets.${node}`),
   /**
@@ -125,16 +128,18 @@ export const subjects = {
    */
   testReceivers: (node: NodeId) => requestSubject<null, ReceiverStatus>(`hive.test-receivers.${node}`),
   /**
-   * Elects between the servers of HA pairs, and returns a timeline for each claim. Without a response, the requester
-   * tries the next node, and finally runs the election itself.
+   * Elects between the servers of HA pairs. A claim describes one server's samples of a target, and its timeline says
+   * which server is elected when. Without a response, the requester tries the next node, and finally decides alone.
    */
   pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),
 
   /**
+   * The history is the samples in a bucket.
    * Takes a checksum of the requester's deletions, and returns no deletions if the responder's are equal. The next poll
    * repeats a lost request.
    */
   historySummary: (node: NodeId) => requestSubject<number, JsonText<HistorySummary>>(`history.${node}.summary`),
+  /** Returns for which times the local storage and the bucket are known to have the same samples. */
   historyCoverage: (node: NodeId) => requestSubject<null, JsonText<TargetCoverage>>(`history.${node}.coverage`),
   /** Makes the receiver fetch the state of the given node now, and not at its next poll. */
   historyPull: (node: NodeId) => requestSubject<NodeId, JsonText<null>>(`history.${node}.pull`),

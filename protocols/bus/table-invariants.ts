@@ -1,6 +1,10 @@
 // The invariants of the hive's table, as assertions. A node checks them before it writes or accepts a table, so a bug
 // cannot spread to the other nodes, and every run of the simulator tests them. docs/internals/replication.md explains
 // why each one matters.
+//
+// The table has a row for each shard. `ready` lists the nodes with an in-sync replica, `learning` those that build one
+// (learners), and `partial` those that serve only the log's remaining records while all in-sync replicas are down.
+// `verified` nodes have checked their replica, and `logs` are those that followed the first one, which begins at 1.
 import { assert } from '../../src/core/base/assert.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { firstShardsOf, nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
@@ -10,7 +14,9 @@ const isDistinct = (numbers: readonly number[]): boolean => new Set(numbers).siz
 
 /** What holds for every table, whichever version wrote it. */
 export function assertTable({ nodes, rows, split }: ClusterTable): void {
+  // The added 0 makes a node with the number 0 a duplicate
   assert(isDistinct([0, ...nodes.map(({ number }) => number)]), 'the numbers of nodes are not distinct and positive')
+  // The numbers of shards that the hive was founded with, and that it should have
   const { from, to } = split ?? { from: rows.length, to: rows.length }
   for (const shards of [from, to])
     assert(shards > 0 && (shards & (shards - 1)) === 0, `${shards} shards are not a power of two`)
@@ -46,8 +52,9 @@ export function assertChange(before: ClusterTable, next: ClusterTable): void {
 }
 
 /**
- * What holds for the rows that the planner proposes. Only a node itself can know that its replica has caught up.
- * @param isThere false for lost nodes, which neither verify their replicas nor count.
+ * What holds for the rows that the planner (the node that assigns replicas) proposes. It may not promote a learner,
+ * because only a node itself can know that its replica has caught up.
+ * @param isThere false for nodes that have been down for long. Their replicas are neither verified nor counted.
  */
 export function assertPlan(
   table: ClusterTable,
@@ -68,6 +75,7 @@ export function assertPlan(
       )
     // A partial replica is promoted only when no other one is left to compare it with
     const remaining = row.ready.filter(isThere)
+    // Nodes of older releases cannot verify their replicas, so `repairingNodes` leaves them out
     const isVerified = repairingNodes(table, remaining).every(
       (node) => verified.includes(node) || partial.includes(node),
     )

@@ -108,8 +108,8 @@ function headerField(record: Uint8Array, at: number): number {
 }
 
 /**
- * Marks a record that waits on its writer's disk, and increases its out-of-order window, because its samples arrive
- * late.
+ * Marks a record as spooled: it waits on its writer's disk. Raises its out-of-order window to at least `windowMs`,
+ * because its samples arrive late.
  */
 export function markSpooled(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
@@ -132,7 +132,7 @@ export function extendLateWindow(record: Uint8Array, untilMs: number): void {
   markSpooled(record, untilMs - appendedMs)
 }
 
-/** Whether a record has waited on its writer's disk: then records before it in the log may have newer samples. */
+/** Whether a record has waited on its writer's disk. If so, records before it in the log may have newer samples. */
 export function wasSpooled(record: Uint8Array): boolean {
   return (headerField(record, fieldAt.flags) & isSpooled) !== 0
 }
@@ -211,6 +211,7 @@ export class WriteBatchBuilder {
   #lastRef = -1
   #lastCreatedUs = 0
   readonly #lastLabels = new ByteWriter(firstCapacity)
+  /** The queue of refs that wait for a record to release them. */
   #released: number[] = []
   readonly #histograms = new HistogramListWriter()
   #exemplars: BatchExemplar[] = []

@@ -25,6 +25,7 @@ export function* convertClassicHistograms(
     exemplars: Exemplar[]
     timeMs: number | null
   } | null = null
+  // Ends the histogram that is being collected, and returns it; null if there is none, or it is invalid
   const finish = (): HistogramEntry | null => {
     if (collecting === null) return null
     const { labels, key, first, exemplars, timeMs } = collecting
@@ -36,6 +37,7 @@ export function* convertClassicHistograms(
     const timed = exemplars.filter((exemplar) => exemplar.timeMs !== null)
     return {
       kind: 'histogram',
+      // The prefix keeps it apart from a float series with the same labels
       key: `histogram\xff${key}`,
       labels,
       timeMs,
@@ -49,6 +51,7 @@ export function* convertClassicHistograms(
       if (item.kind === 'sample' && type === 'histogram') {
         const member = memberOf(item, family)
         if (member !== null) {
+          // An empty value removes `le`
           const labels = withLabel(withLabel(item.labels, 'le', ''), '__name__', family)
           const key = labelsKey(labels)
           if (collecting !== null && collecting.key !== key) {
@@ -80,6 +83,7 @@ export function* convertClassicHistograms(
   }
 }
 
+/** Which part of the histogram `family` a sample is; null if none. `bound` matters only for a bucket. */
 function memberOf(item: SampleEntry, family: string): { part: 'bucket' | 'sum' | 'count'; bound: number } | null {
   const found = classicPart(metricName(item.labels))
   if (found === null || found.base !== family) return null

@@ -21,7 +21,7 @@ export interface ExpositionCursor {
   /** 0 if unknown. */
   readonly startTimeMs: number
   exemplars(): readonly Exemplar[]
-  /** As in SampleEntry. They are made on demand. */
+  /** As exposed, sorted by name; names may be duplicate and values empty. They are made on demand. */
   labels(): Labels
 }
 
@@ -37,6 +37,7 @@ export class EntryCursor implements ExpositionCursor {
   readonly #seed: number
   #series: SampleEntry | HistogramEntry | null = null
 
+  /** @param seed for the fingerprints. */
   constructor(entries: Iterable<MetricEntry>, seed: number) {
     this.#entries = entries[Symbol.iterator]()
     this.#seed = seed

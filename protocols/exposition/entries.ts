@@ -130,7 +130,9 @@ export function readLabels(reader: LineReader, type: MetricType, unit: string | 
     if (type !== 'unknown') pairs.push('__type__', type)
     if (unit !== '') pairs.push('__unit__', unit)
   }
+  // The pairs before this index come from the metadata. A label of the exposition with one of their names is dropped.
   const reserved = unit === null ? 2 : pairs.length
+  // `labels` has four offsets for each label: the start and end of its name, and of its value
   for (let i = 0; i < reader.labelCount * 4; i += 4) {
     const name = decodeEscaped(bytes, labels[i]!, labels[i + 1]!)
     if (unit !== null && pairs.indexOf(name) >= 0 && pairs.indexOf(name) < reserved && pairs.indexOf(name) % 2 === 0)
@@ -226,6 +228,7 @@ function* withStartTimes(entries: Iterable<MetricEntry>): Generator<MetricEntry>
   yield* release()
 }
 
+/** The key that a `_created` line shares with the series that it belongs to. */
 function startKey(labels: Labels, family: string, type: MetricType): string {
   const bound = type === 'histogram' ? 'le' : type === 'summary' ? 'quantile' : ''
   let key = family

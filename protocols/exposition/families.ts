@@ -199,6 +199,7 @@ const metadataLine = /(?<=^|\n)[ \t]*#[ \t]*(HELP|TYPE)[ \t]+("(?:[^"\\\n]|\\.)*
 function normalizeMetadata(body: Uint8Array): Uint8Array {
   const pushed = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1')
   const normal = pushed.replace(metadataLine, (_, keyword: string, name: string, rest: string) => {
+    // Metadata without a text becomes an empty comment, which keeps the line numbers
     if (rest === '') return '#'
     return `# ${keyword} ${name} ${keyword === 'TYPE' ? rest.replace(/^\w+$/, (type) => type.toLowerCase()) : rest}`
   })

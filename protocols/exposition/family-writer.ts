@@ -29,6 +29,7 @@ export type RowExemplar = Readonly<{ labels: readonly string[]; value: number; t
 export type RowDetails = Readonly<{ createdMs: number; timeMs: number; exemplar: RowExemplar | null }>
 export const noDetails: RowDetails = { createdMs: 0, timeMs: 0, exemplar: null }
 
+/** The positive or the negative buckets of a native histogram. `counts` are absolute, not deltas. */
 export type NativeSide = Readonly<{ spans: readonly Span[]; counts: ArrayLike<number> }>
 export type NativeRow = Readonly<{
   schema: number

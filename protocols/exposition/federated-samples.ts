@@ -79,6 +79,7 @@ export class TextSampleWriter implements SampleWriter {
     return start
   }
 
+  /** Copies ASCII byte by byte. At the first other character, it starts again with the UTF-8 encoder. */
   #text(text: string): void {
     const out = this.#out
     out.reserve(text.length)
@@ -121,6 +122,7 @@ export class ProtoSampleWriter implements SampleWriter {
 
   write({ pairs, timeMs, value, histogram }: FederatedSample): void {
     const w = this.#out
+    // The fields of a Metric: 1 label, 5 untyped, 6 timestamp_ms, 7 histogram
     w.message(4, () => {
       for (let i = 0; i < pairs.length; i += 2) {
         w.message(1, () => {
@@ -158,6 +160,10 @@ function classicBuckets(histogram: Histogram): Readonly<{ buckets: [bound: numbe
   return { buckets, count: Math.max(histogram.count, total + counts[bounds.length]!) }
 }
 
+/**
+ * The fields of a Histogram: 2 sum, 3 classic bucket, 4 count, 5 schema, 6 zero threshold, 8 zero count, 9 and 11
+ * negative spans and counts, 12 and 14 positive ones. All counts are floats.
+ */
 function putHistogram(w: ProtoWriter, h: Histogram): void {
   w.doubleAlways(2, h.sum)
   if (h.schema !== customBucketsSchema) w.doubleAlways(4, h.count)

@@ -42,6 +42,7 @@ export type FederationPart = Readonly<{ runs: readonly Run[]; nameless: readonly
 
 /** A run, and a piece of the response, ends when it has reached this size. */
 const pieceBytes = 256 << 10
+/** After this many series, the generator yields, so that its thread can do other work. */
 const seriesPerStep = 256
 
 /**
@@ -109,6 +110,7 @@ class ExposedLabels {
 
   constructor({ escaping, external }: FederationFormat) {
     const added = [...labelPairs(external)]
+    // As in Prometheus, a series without `instance` gets an empty one, so that the scraper does not add its own
     if (labelValue(external, 'instance') === '') added.push(['instance', ''])
     this.#external = added.sort(([a], [b]) => compareText(a, b))
     this.#escaping = escaping
@@ -190,6 +192,7 @@ function* familiesOf(parts: readonly FederationPart[]): Generator<readonly Run[]
   }
 }
 
+/** The numbers of metrics.proto's MetricType. */
 const protoTypes = { untyped: 3, histogram: 4, gaugehistogram: 5 } as const
 
 function writeHeader(out: ProtoWriter, family: readonly Run[], { kind, escaping }: FederationFormat): void {

@@ -47,6 +47,7 @@ export class Fingerprint {
   /** As in labels, all NaNs are the same, and −0 is 0. */
   addFloat(value: number): void {
     if (Number.isNaN(value)) return this.addWord(-1)
+    // Adding 0 turns −0 into 0
     float[0] = value + 0
     this.addWord(floatWords[0]!)
     this.addWord(floatWords[1]!)

@@ -6,7 +6,7 @@
 //   └── start          prefixEnd ──┘└── blank, value, time, exemplar: the tail
 //
 // Nothing is allocated per entry: positions are stored in fields. `readTail` reads only what follows a known prefix,
-// which is all that the layout cache of a scrape needs for nearly every line.
+// which is all that a scrape needs for nearly every line, because it remembers the prefixes of the previous response.
 // The two grammars are in text-lines.ts and openmetrics-lines.ts; this class has the current entry, and the tokens that
 // both have.
 // Source: prometheus model/textparse (promlex.l, openmetricslex.l and their parsers).
@@ -98,6 +98,7 @@ export abstract class LineReader {
   /** Milliseconds. */
   time = 0
   hasExemplar = false
+  /** The number of the exemplar's labels. `exemplarLabels` has their offsets, like `labels`. */
   exemplarCount = 0
   exemplarLabels: Int32Array = new Int32Array(16)
   exemplarValue = 0
@@ -110,6 +111,7 @@ export abstract class LineReader {
 
   problem = ''
   problemAt = 0
+  /** Receives each parsed number, because returning a double would allocate it. */
   protected readonly number = new Float64Array(1)
 
   /**
@@ -148,6 +150,7 @@ export abstract class LineReader {
     return false
   }
 
+  /** Checks the text of a TYPE or HELP entry, and sets `type` for the former. Returns `kind`, or `entry.problem`. */
   protected metadata(kind: number, types: Readonly<Record<string, MetricType>>): number {
     if (kind === entry.type) {
       const text = latin1Text(this.bytes, this.textStart, Math.min(this.textEnd, this.textStart + 64))
@@ -199,6 +202,7 @@ export abstract class LineReader {
     return -1
   }
 
+  /** For a metric name within the braces. `nameStart` is −1 until the series has a name. */
   protected setName(start: number, end: number): boolean {
     if (this.nameStart >= 0) return this.fail('metric name already set', start)
     this.nameStart = start

@@ -39,6 +39,7 @@ export function scrapeProblem(
   const excerpt = quote(lenientUtf8.decode(bytes.subarray(entryStart, end)))
   const lineEnd = bytes.indexOf(LF, at)
   const lineStart = at === 0 ? 0 : bytes.lastIndexOf(LF, at - 1) + 1
+  // The whole line is searched for an invisible character, which the message then names as a likely cause
   const whole = lenientUtf8.decode(
     bytes.subarray(lineStart, Math.min(lineEnd < 0 ? bytes.length : lineEnd, lineStart + 10_000)),
   )

@@ -23,9 +23,11 @@ const nameLabel: ReadonlySet<string> = new Set(['__name__'])
 /** Families in the order of their appearance. Throws PromhiveError SCRAPE with the position if the text is invalid. */
 export function readFamilies(body: Uint8Array, dialect: 'text' | 'openmetrics'): MetricFamily[] {
   const families = new Map<string, MetricFamily>()
+  // For each family: by the key of a metric's labels, its index in `metrics`
   const positions = new Map<MetricFamily, Map<string, number>>()
   const types = new Map<string, MetricType>()
   const helps = new Map<string, string>()
+  // `metadata` is the name in the TYPE and HELP lines, which in OpenMetrics lacks `_total` and `_info`
   const familyOf = (name: string, metadata: string): MetricFamily => {
     const known = families.get(name)
     if (known !== undefined) return known

@@ -65,6 +65,7 @@ function problemsOf({ name, type, help, metrics }: MetricFamily): string[] {
   return out
 }
 
+/** Finds suffixes and labels that are reserved for histograms and summaries. */
 function reservedProblems(name: string, type: string, metrics: MetricFamily['metrics']): string[] {
   const out: string[] = []
   const isHistogram = type === 'histogram'

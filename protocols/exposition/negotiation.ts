@@ -1,6 +1,7 @@
 // Chooses the exposition format for a scrape.
 import type { ExpositionFormat } from './formats.ts'
 
+/** The supported versions of each media type. '' stands for a header without a version. */
 const versions: Readonly<Record<string, readonly string[]>> = {
   'application/openmetrics-text': ['', '0.0.1', '1.0.0'],
   'text/plain': ['', '0.0.4', '1.0.0'],
@@ -21,6 +22,7 @@ export function negotiate<F extends ExpositionFormat>(accept: string, offered: r
         : Object.hasOwn(versions, type) && versions[type]!.includes(parameter('version') ?? '')
     const format = type === 'text/plain' ? 'text' : type === 'application/openmetrics-text' ? 'openmetrics' : 'protobuf'
     const found = offered.find((each) => each === format)
+    // The negated comparison also skips a weight that is not a number
     if (!isKnown || found === undefined || !(weight > bestWeight)) continue
     best = found
     bestWeight = weight

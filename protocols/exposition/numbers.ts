@@ -13,6 +13,7 @@ const exactPowers = Float64Array.from({ length: 23 }, (_, i) => Number(`1e${i}`)
  * with a non-digit.
  */
 export function readSimpleNumber(bytes: Uint8Array, position: number, out: Float64Array, index: number): number {
+  // Character codes: 10 line feed, 43 +, 45 -, 46 point, 48 digit 0, 69 E, 101 e
   let at = position
   let c = bytes[at]!
   const negative = c === 45
@@ -36,6 +37,7 @@ export function readSimpleNumber(bytes: Uint8Array, position: number, out: Float
     c = bytes[++at]!
     digit = c - 48
   }
+  // The value is mantissa × 10^scale
   let scale = 0
   if (c === 46) {
     c = bytes[++at]!

@@ -1,4 +1,7 @@
 // The grammar of OpenMetrics 1.0.0 and 0.0.1: single spaces, times in seconds, exemplars, and `# EOF` at the end.
+// LineReader has the fields that describe the current entry. `fail` records a problem and returns false, so
+// `return (this.fail(…), entry.problem)` records one and returns that kind. `classes` has for each byte: 1 a letter or
+// `_`, 2 a colon, 4 a digit, 0 no part of a name.
 import type { MetricType } from '../../src/core/model/metadata.ts'
 import { decodeEscaped, latin1Text } from './line-text.ts'
 import { parseNumberBytes, readSimpleNumber } from './numbers.ts'
@@ -45,6 +48,7 @@ export class OpenMetricsLines extends LineReader {
         if (at < 0) return entry.problem
       }
     } else if (c === OPEN) {
+      // The name must come within the braces
       this.nameStart = -1
       this.labelCount = 0
       at = this.#readLabels(at + 1, 'series')
@@ -100,6 +104,7 @@ export class OpenMetricsLines extends LineReader {
     return true
   }
 
+  /** Reads a number into `this.number[0]`. Returns the offset after it, or −1 for a problem. */
   #readNumber(from: number, what: string): number {
     const { bytes } = this
     let at = readSimpleNumber(bytes, from, this.number, 0)
@@ -119,6 +124,7 @@ export class OpenMetricsLines extends LineReader {
     return at
   }
 
+  /** Reads the labels that follow a `{`. Returns the offset after the `}`, or −1 for a problem. */
   #readLabels(from: number, owner: 'exemplar' | 'series'): number {
     const exemplar = owner === 'exemplar'
     const { bytes } = this
@@ -142,6 +148,7 @@ export class OpenMetricsLines extends LineReader {
         this.fail('expected label name', at)
         return -1
       }
+      // A quoted text without a value is the metric's name
       if (quoted && !exemplar && (bytes[at] === COMMA || bytes[at] === CLOSE)) {
         if (!this.setName(nameStart, nameEnd)) return -1
         if (bytes[at] === CLOSE) return at + 1

@@ -1,6 +1,6 @@
 // Checks for `promhive tool check metrics` that an exposition complies with OpenMetrics 1.0, also where a scrape is
 // lenient. LineReader reads the lines; the checks here concern several lines: families, groups, suffixes, values,
-// buckets, times.
+// buckets, times. A group is the samples of one metric, such as the buckets, sum and count of one histogram.
 // Source: the OpenMetrics 1.0.0 specification (https://prometheus.io/docs/specs/om/open_metrics_spec/).
 import { appendAll } from '../../src/core/base/append-all.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
@@ -60,6 +60,7 @@ export function checkOpenMetrics(body: Uint8Array): readonly ExpositionProblem[]
 /** Finds problems within one line that the scrape's grammar accepts. */
 function checkSpelling(reader: LineReader): string | null {
   const { bytes, prefixEnd, position } = reader
+  // `prefixEnd` is the end of the name and labels. 125 is `}`, and 44 is `,`.
   if (bytes[prefixEnd - 1] === 125 && bytes[prefixEnd - 2] === 44) return 'comma before the closing brace'
   const names = new Set<string>()
   for (let i = 0; i < reader.labelCount * 4; i += 4) {
@@ -89,6 +90,7 @@ class Checker {
   #type: MetricType | null = null
   #hasHelp = false
   #unit: string | null = null
+  /** The names that samples of the current family may have. */
   #allowed: readonly string[] = []
   #samples: Sample[] = []
   /** The names of earlier families, with all their suffixes. */
@@ -96,6 +98,7 @@ class Checker {
   readonly #seenGroups = new Set<string>()
   #group: string | null = null
   #groupTime: number | null = null
+  /** The series that the current group has at `#groupTime`. */
   #groupSeries = new Set<string>()
 
   metadata(reader: LineReader, kind: number): string | null {
@@ -205,6 +208,7 @@ class Checker {
 function exactTime(reader: LineReader): number | null {
   if (!reader.hasTime) return null
   const { bytes, prefixEnd } = reader
+  // The time follows the space (32) after the value, and ends at a space or a line feed (10)
   const start = bytes.indexOf(32, prefixEnd + 1) + 1
   let end = start
   while (bytes[end] !== 32 && bytes[end] !== 10) end++
@@ -293,6 +297,7 @@ function checkBuckets(samples: readonly Sample[]): string | null {
 }
 
 function checkOneHistogram(samples: readonly Sample[]): string | null {
+  // No comparison with NaN is true, so the first bucket may have any bound
   let bound = NaN
   let cumulative = 0
   let count: number | null = null

@@ -8,7 +8,7 @@ import type { MetricType } from '../../src/core/model/metadata.ts'
 import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
 import { parseNumber, printBoundLabel } from './numbers.ts'
 
-/** The parts of a line other than its value. `labels` are the pairs after the name. */
+/** The parts of an OpenMetrics 2.0 line other than its value. `labels` are the pairs after the name. */
 export type Sample2 = {
   family: string
   type: MetricType
@@ -53,6 +53,7 @@ export function* compositeEntries(sample: Sample2, fields: Fields, options: Read
     if (place < last) throw bad('composite fields must appear in specification order')
     last = place
   }
+  // The first two fields are the count and the sum
   const need = [allowed[0]!, allowed[1]!]
   if (sample.type === 'summary') need.push('quantile')
   else appendAll(need, fields.has('schema') ? ['zero_threshold', 'zero_count'] : ['bucket'])
@@ -120,6 +121,7 @@ function* classicEntries(sample: Sample2, fields: Fields): Generator<MetricEntry
   yield entryOf(sample, `_${prefix}sum`, numberOf(fields, `${prefix}sum`))
   let below = -Infinity
   for (const [i, { bound, value }] of buckets.entries()) {
+    // Each exemplar goes to the bucket of its value, and a NaN to +Inf
     const isIn = (at: number): boolean =>
       (at <= bound && (i === 0 || at > below)) || (bound === Infinity && Number.isNaN(at))
     const exemplars = sample.exemplars.filter((exemplar) => isIn(exemplar.value))
@@ -206,6 +208,7 @@ function itemsOf(text: string): string[] {
 
 /** Reads `[1:2,+Inf:3]`, whose bounds must ascend. */
 function partsOf(text: string, what: string): Part[] {
+  // No comparison with NaN is true, so the first item may have any bound
   let below = NaN
   return itemsOf(text).map((item) => {
     const at = item.lastIndexOf(':')

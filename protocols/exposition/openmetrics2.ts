@@ -25,9 +25,10 @@ const fieldValue = /\[[^\] \n\r]*\]|[^,}[\] \n\r]+/y
 /** If the body is invalid, yields the entries before the problem, then throws PromhiveError SCRAPE with the line. */
 export function* readOpenMetrics2Entries(body: Uint8Array, options: ReadOptions): Generator<MetricEntry> {
   const reader = new Reader(textOf(body))
+  // One object is filled anew for each line. Its family and type carry over.
   const sample: Sample2 = { family: '', type: 'unknown', labels: [], timeMs: null, startTimeMs: 0, exemplars: [] }
   let unit = ''
-  /** Begins another family, whose type is unknown, if a line belongs to one. */
+  /** If a line belongs to another family than the previous line, forgets the type and the unit. */
   const enter = (family: string): void => {
     if (family === sample.family) return
     sample.family = family
@@ -176,6 +177,7 @@ function withMetadata(pairs: readonly string[], type: MetricType, unit: string):
   if (type !== 'unknown') own.push(metricTypeLabel, type)
   if (unit !== '') own.push(metricUnitLabel, unit)
   const out = own.slice()
+  // An odd index in `own` is a value, so the label's name is not taken
   for (let i = 0; i < pairs.length; i += 2)
     if (!own.includes(pairs[i]!) || own.indexOf(pairs[i]!) % 2 === 1) out.push(pairs[i]!, pairs[i + 1]!)
   return out

@@ -27,7 +27,7 @@ export function* readTextPieces(source: TextSource, pieceBytes: number): Generat
   for (let offset = 0, line = 0; ;) {
     const length = source.read(bytes.subarray(0, -1), offset)
     const isLast = length < bytes.length - 1 || offset + length >= size
-    bytes[length] = 10 // the reader stops here
+    bytes[length] = 10 // the reader needs a line feed at the end, for which `bytes` has one byte more
     reader.open(bytes.subarray(0, length + 1), length, { line, offset })
     const end = yield* bodyEntries(reader, family, { typeAndUnit: false })
     if (isLast && end === 'end') return

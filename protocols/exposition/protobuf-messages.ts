@@ -1,5 +1,8 @@
 // Reads the messages within a MetricFamily field by field with protobufjs' reader. Field numbers: client_model
 // metrics.proto. Invalid messages throw RangeError; the caller adds the position (protobuf.ts).
+//
+// The numbers in the comparisons are tags: a field's number × 8 + its wire type (0 varint, 1 double, 2 with a length).
+// The last argument of `skip` is the highest field number that the message has.
 import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
@@ -13,6 +16,7 @@ const lenientUtf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /** The offsets of an Exemplar message in the body. It is decoded only if exemplars are stored. */
 export type ExemplarPlace = Readonly<{ start: number; end: number }>
+/** `quantiles` has a quantile and its value in turn. */
 export type SummaryMessage = { count: number; sum: number; quantiles: number[] }
 export type BucketMessage = { count: number; upperBound: number; exemplar: ExemplarPlace | null }
 export type HistogramMessage = {
@@ -95,6 +99,7 @@ export class MetricMessage {
       const tag = reader.uint32()
       switch (tag) {
         case 10: {
+          // A label
           const labelEnd = messageEnd(reader, end)
           // Keeps at most one label beyond the limit, which is enough to reject this series without failing the others
           if (this.labelCount <= limits.labelsPerSeriesMax) {
@@ -254,6 +259,7 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage, out: 
 
 /** Reads one field of the negative buckets (9 to 11) or the positive ones (12 to 14). */
 function readNativeBuckets(reader: Reader, tag: number, end: number, into: SideMessage): void {
+  // On both sides, the remainder is 0 for a span, 1 for integer deltas, and 2 for float counts
   const field = (tag >>> 3) % 3
   if (field === 0) into.spans[into.spanCount++] = readSpan(reader, messageEnd(reader, end))
   else if (field === 1) readDeltas(reader, tag, end, into)
@@ -301,7 +307,8 @@ function readDeltas(reader: Reader, tag: number, end: number, into: SideMessage)
   let at = reader.pos
   let count = into.deltaCount
   while (at + 4 <= end && buf[at] === tag) {
-    // Without branches on the length, which the processor could not predict
+    // Without branches on the length, which the processor could not predict. `(byte << 24) >> 31` has all bits set if
+    // the varint continues after that byte, and is otherwise 0.
     const first = buf[at + 1]!
     const second = buf[at + 2]! & ((first << 24) >> 31)
     const third = buf[at + 3]! & ((second << 24) >> 31)

@@ -1,5 +1,10 @@
 // Writes delimited MetricFamily messages, the only format with native histograms. Field numbers: client_model
 // metrics.proto.
+//
+//   MetricFamily   1 name, 2 help, 3 type, 4 metric, 5 unit
+//   Metric         1 label, 2 gauge, 3 counter, 4 summary, 5 untyped, 6 timestamp_ms, 7 histogram
+//
+// A row is one Metric. `labels.putPairs` writes its labels. `doubleAlways` writes a field even if it is 0.
 import { ProtoWriter } from '../remote/protobuf.ts'
 import type {
   FamilyHead,
@@ -62,6 +67,7 @@ export class ProtobufWriter implements FamilyWriter {
       out.message(7, () => {
         out.uint64(1, count)
         out.doubleAlways(2, sum)
+        // The counts of this row begin at index `at`. On the wire, they are cumulative.
         let below = 0
         for (let i = 0; i <= bounds.length; i++) {
           const exemplar = exemplars?.[i]
@@ -130,6 +136,7 @@ export class ProtobufWriter implements FamilyWriter {
     metrics.length = 0
   }
 
+  /** Writes the positive or the negative native buckets, each count as the difference from the previous one. */
   #side({ spans, counts }: NativeSide, spanField: number, deltaField: number): void {
     const out = this.#family
     for (const { offset, length } of spans) {
@@ -158,7 +165,7 @@ export class ProtobufWriter implements FamilyWriter {
     })
   }
 
-  /** Writes a google.protobuf.Timestamp. */
+  /** Writes a google.protobuf.Timestamp, unless the time is 0, which means that there is none. */
   #time(field: number, timeMs: number): void {
     if (timeMs === 0) return
     const seconds = Math.floor(timeMs / 1000)

@@ -30,6 +30,7 @@ import {
 } from './protobuf-messages.ts'
 import { sharedText } from './shared-texts.ts'
 
+/** The index of each type is its number in protobuf. */
 const wireTypes = ['counter', 'gauge', 'summary', 'untyped', 'histogram', 'gaugehistogram'] as const
 type WireType = (typeof wireTypes)[number]
 
@@ -56,6 +57,7 @@ export function* readProtobufEntries(body: Uint8Array, options: ReadOptions): Ge
 
 /** The series that a Metric message can stand for. */
 const part = { value: 0, histogram: 1, count: 2, sum: 3, quantile: 4, bucket: 5 } as const
+/** By `part`: the suffix of the series' name. */
 const suffixes = ['', '', '_count', '_sum', '', '_bucket'] as const
 const noExemplars: readonly Exemplar[] = []
 
@@ -74,6 +76,7 @@ export class ProtobufCursor implements ExpositionCursor {
   readonly #classic = new ClassicHistogram()
 
   // The current family
+  /** Its offset in the body, for error messages. */
   #familyAt = 0
   #wireType: WireType = 'counter'
   /** By suffix, the fingerprint of the name, with type and unit if these are labels. */
@@ -85,6 +88,7 @@ export class ProtobufCursor implements ExpositionCursor {
 
   // The current metric, with its series in columns
   readonly #metric: MetricMessage
+  /** The fingerprint of all its labels. `#ofLabel` is scratch space for that of one label. */
   readonly #ofLabels = new Fingerprint()
   readonly #ofLabel = new Fingerprint()
   #labels: readonly string[] | null = null
@@ -94,8 +98,13 @@ export class ProtobufCursor implements ExpositionCursor {
   readonly #bounds: number[] = []
   readonly #exemplars: (ExemplarPlace | null)[] = []
   #seriesCount = 0
+  /** The index of the current series in these columns. */
   #series = 0
 
+  /**
+   * @param seed for the fingerprints, the hashes that identify series.
+   * @param buckets reusable memory for the buckets of native histograms.
+   */
   constructor(body: Uint8Array, options: ReadOptions, seed: number, buckets: ReusedBuckets | null = null) {
     this.#buckets = buckets
     this.#options = options
@@ -116,6 +125,7 @@ export class ProtobufCursor implements ExpositionCursor {
     }
     const { fingerprint } = this
     const which = this.#parts[this.#series]!
+    // All parts without a suffix share the name of `part.value`. The last two parts have a bound as a further label.
     fingerprint.copy(this.#ofNames[suffixes[which] === '' ? part.value : which]!)
     fingerprint.addWord(this.#ofLabels.high)
     fingerprint.addWord(this.#ofLabels.low)
@@ -131,6 +141,7 @@ export class ProtobufCursor implements ExpositionCursor {
     const pairs = ['__name__', family + suffixes[which]!]
     if (this.#options.typeAndUnitLabels && type !== 'unknown') pairs.push('__type__', type)
     if (this.#options.typeAndUnitLabels && unit !== '') pairs.push('__unit__', unit)
+    // The labels for type and unit replace those of the same names in the exposition
     const reserved = pairs.length > 2 ? pairs.filter((_, i) => i % 2 === 0) : []
     const own = (this.#labels ??= this.#metric.labels())
     for (let i = 0; i < own.length; i += 2) if (!reserved.includes(own[i]!)) pairs.push(own[i]!, own[i + 1]!)
@@ -188,6 +199,7 @@ export class ProtobufCursor implements ExpositionCursor {
     let wireType = 0
     while (reader.pos < end) {
       const tag = reader.uint32()
+      // A tag is the field number × 8 + the wire type. 34 is a metric, of which only the offsets are noted here.
       if (tag === 34) {
         const metricEnd = messageEnd(reader, end)
         this.#metrics[this.#metricCount * 2] = reader.pos

@@ -1,4 +1,5 @@
-// An exposition as a list of samples, for callers that push or aggregate them.
+// An exposition as a list of samples, for callers that push or aggregate them. They call `family`, and then one method
+// for each of its rows. A row is a series, or all series of one histogram or summary.
 import { formatFloatG } from '../../src/core/model/number-text.ts'
 import type { FamilyHead, FamilyWriter, HistogramRow, RowDetails, RowLabels, SummaryRow } from './family-writer.ts'
 
@@ -8,6 +9,7 @@ export type ListedSample = Readonly<{
   name: string
   labels: readonly string[]
   value: number
+  /** 0 if the sample has no time. */
   timeMs: number
 }>
 
@@ -23,6 +25,7 @@ export class SampleList implements FamilyWriter {
   }
   histogram(labels: RowLabels, row: number, { bounds, counts, at, sum, count, timeMs }: HistogramRow): void {
     const pairs = labels.pairs(row)
+    // The counts of this row begin at index `at`, and are not cumulative yet
     let below = 0
     for (let i = 0; i < bounds.length; i++) {
       below += counts[at + i]!
@@ -39,6 +42,7 @@ export class SampleList implements FamilyWriter {
     this.#add('_sum', pairs, sum, timeMs)
     this.#add('_count', pairs, count, timeMs)
   }
+  /** There are no bytes: the result is in `samples`. */
   finish(): Uint8Array {
     return new Uint8Array(0)
   }

@@ -10,6 +10,7 @@ const entryBytes = 32
 
 /** By hash: the text, and where its bytes are in `kept`. */
 const known = new Map<number, Readonly<{ text: string; at: number; length: number }>>()
+/** The bytes of the cached texts, to tell apart texts with the same hash. `keptBytes` of them are in use. */
 let kept: DataView = new DataView(new ArrayBuffer(0))
 let keptBytes = 0
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
@@ -32,6 +33,7 @@ export function sharedText(view: DataView, start: number, end: number): string {
 }
 
 function keep(hash: number, text: string, bytes: Uint8Array): void {
+  // A full cache starts empty again. The first call allocates it in the same way.
   if (keptBytes + bytes.length >= kept.byteLength) {
     kept = viewOf(new Uint8Array(sharedBytesMax.all))
     keptBytes = 0

@@ -1,4 +1,7 @@
 // The grammar of the text format, in which blanks may surround every token.
+// LineReader has the fields that describe the current entry. `fail` records a problem and returns false, so
+// `return (this.fail(…), entry.problem)` records one and returns that kind. `classes` has for each byte: 1 a letter or
+// `_`, 2 a colon, 4 a digit, 0 no part of a name.
 import type { MetricType } from '../../src/core/model/metadata.ts'
 import { decodeText, latin1Text } from './line-text.ts'
 import { parseNumberBytes, readSimpleNumber } from './numbers.ts'
@@ -51,6 +54,7 @@ export class TextLines extends LineReader {
         if (at < 0) return entry.problem
       }
     } else if (c === OPEN) {
+      // The name must come within the braces
       this.nameStart = -1
       this.labelCount = 0
       at = this.#readLabels(at + 1)
@@ -62,6 +66,7 @@ export class TextLines extends LineReader {
     return this.readTail(at) ? entry.series : entry.problem
   }
 
+  /** Reads the value and the time that follow the name and labels. False if they are invalid. */
   readTail(from: number): boolean {
     this.prefixEnd = from
     const { bytes, end } = this
@@ -126,6 +131,7 @@ export class TextLines extends LineReader {
         return -1
       }
       at = skipBlanks(bytes, at)
+      // A quoted text without a value is the metric's name
       if (quoted && (bytes[at] === COMMA || bytes[at] === CLOSE)) {
         if (!this.setName(nameStart, nameEnd)) return -1
         if (bytes[at] === CLOSE) return at + 1

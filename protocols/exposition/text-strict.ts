@@ -104,6 +104,7 @@ function checkSample(families: Families, line: string): string | null {
     const escape = badEscape(value)
     if (escape !== null) return escape
     if (decoded(value) === null) return `invalid label value "${shown(value)}"`
+    // Go's ParseFloat accepts hexadecimal floats (with `p`) and underscores, but the text format does not
     if (isPart && (/[pP_]/.test(value) || parseGoFloat(value) === null))
       return `expected float as value for '${key}' label, got "${shown(value)}"`
   }

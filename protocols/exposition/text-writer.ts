@@ -1,4 +1,5 @@
-// Writes the text format and OpenMetrics, row by row, into one buffer.
+// Writes the text format and OpenMetrics, row by row, into one buffer. A row is a series, or all series of one
+// histogram or summary. Times of 0 (`timeMs`, `createdMs`) mean that there is none.
 import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
 import { formatFloatG } from '../../src/core/model/number-text.ts'
 import type {
@@ -39,6 +40,7 @@ export class TextWriter implements FamilyWriter {
   readonly #openMetrics: boolean
   readonly #createdSeries: boolean
   #head: FamilyHead | null = null
+  /** Null until the first row of the current family. */
   #names: Names | null = null
   #bounds: ArrayLike<number> | null = null
   #boundLabels: readonly Uint8Array[] = []
@@ -67,6 +69,7 @@ export class TextWriter implements FamilyWriter {
     const names = this.#begin()
     const { bounds, counts, at, sum, count, exemplars, createdMs, timeMs } = histogram
     const boundLabels = this.#labelsOf(bounds, 'le')
+    // The counts of this row begin at index `at`, and are not cumulative yet
     let below = 0
     for (let i = 0; i < bounds.length; i++) {
       below += counts[at + i]!
@@ -150,6 +153,7 @@ export class TextWriter implements FamilyWriter {
     return this.#boundLabels
   }
 
+  /** Writes a line up to its value: the name, the labels and a space. `more` is a further label, such as `,le="1"`. */
   #series(name: Uint8Array, labels: RowLabels, row: number, more: Uint8Array | null): void {
     const out = this.#out
     putBytes(out, name, 0, name.length)
@@ -235,6 +239,7 @@ export function putNumber(out: ByteWriter, value: number): void {
   for (let limit = 10; value >= limit; limit *= 10) digits++
   let at = out.length + digits
   out.length = at
+  // The digits are written from the last one. Below 2^31, the faster arithmetic of 32-bit integers takes over.
   while (rest >= 2 ** 31) {
     const next = Math.floor(rest / 10)
     bytes[--at] = 48 + (rest - next * 10)

@@ -29,6 +29,7 @@ type Line = {
   value: number
   text: string
 }
+/** `head` is the text of the HELP and TYPE lines. */
 type WrittenFamily = Readonly<{ help: string; kind: string; head: string; lines: Line[] }>
 
 /** Writes families with the same name as one, with the samples of both. */
@@ -71,6 +72,7 @@ function merged(families: readonly MetricFamily[]): Iterable<MetricFamily> {
   return byName.values()
 }
 
+/** Returns the lines of a family. Reuses `known`, its lines in the last exposition, and changes them in place. */
 function updated(known: WrittenFamily | undefined, family: MetricFamily, openMetrics: boolean): WrittenFamily {
   const { help, kind, samples } = family
   // OpenMetrics names a counter's family without the suffix of its samples
@@ -89,6 +91,7 @@ function updated(known: WrittenFamily | undefined, family: MetricFamily, openMet
       line = lines[i] = { suffix, labels, start, value, text: '' }
     } else if (Object.is(line.value, value)) continue
     line.value = value
+    // OpenMetrics prints values like bounds: 1 is `1.0`
     line.text = `${line.start}${openMetrics ? printBoundLabel(value) : formatFloatG(value)}\n`
   }
   lines.length = samples.length

@@ -54,6 +54,7 @@ class GobReader {
     this.#bytes = bytes
   }
 
+  /** Reads the next value, and before it the descriptions of types, which have negative ids. */
   stream(): GobValue {
     for (;;) {
       const end = this.#length() + this.at
@@ -127,6 +128,7 @@ class GobReader {
         if (field === 1) this.#raw(this.#length())
         else this.#int()
       })
+    // By field number: the type id of a list's element (2), or of a map's key (2) and element (3)
     const ids: number[] = []
     const plain = (field: number): void => {
       if (field === 1) common()
@@ -180,6 +182,7 @@ class GobReader {
     return this.#raw(256 - first).reduce((sum, byte) => sum * 256 + byte, 0)
   }
 
+  /** Reads a signed integer, whose lowest bit is the sign. */
   #int(): number {
     const value = this.#uint()
     return value % 2 === 0 ? value / 2 : -(value + 1) / 2

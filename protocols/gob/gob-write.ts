@@ -4,6 +4,7 @@ import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
 export class GobWriter {
   readonly #out = new ByteWriter(64 << 10)
 
+  /** One byte below 128; otherwise the negated number of bytes, and then these bytes, big-endian. */
   uint(value: number): this {
     if (value < 128) return this.#byte(value)
     const bytes: number[] = []
@@ -60,6 +61,7 @@ export type GobType =
  */
 export function defineType(out: GobWriter, id: number, type: GobType): void {
   out.message((into) => {
+    // A negative id marks a description. Its field 3 describes a struct, 4 a map, and 5 a type with its own encoding.
     into.int(-id).uint(type.kind === 'map' ? 4 : type.kind === 'struct' ? 3 : 5)
     into.uint(1).uint(1).text(type.name).uint(1).int(id).uint(0)
     if (type.kind === 'map') into.uint(1).int(type.key).uint(1).int(type.elem)

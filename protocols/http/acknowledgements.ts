@@ -2,6 +2,7 @@
 //
 //   Acknowledged: new disks are ordered (alert 5ef77f1f8a3ecaa4, firing since 2026-01-02T03:04:05.000Z)
 //
+// An acknowledgement says that someone is working on an alert. It is a silence of that alert, for a limited time.
 // The marker is in the comment because all versions of Alertmanager and of the dashboard karma show and keep comments,
 // but not annotations. It does not begin with karma's `ACK!`, because the tool kthxbye would then extend the silence
 // past its time limit.
@@ -15,7 +16,7 @@ export type AcknowledgementRequest = Readonly<{
   note?: string
   /** The time limit, such as `4h`. Default: a day. */
   duration?: string
-  /** The `startsAt` of the alert that the user has seen. If given, a later incident is not acknowledged. */
+  /** The `startsAt` of the alert that the user has seen. If the alert has begun anew since, it is not acknowledged. */
   alertStartsAt?: string
 }>
 

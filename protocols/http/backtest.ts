@@ -1,5 +1,5 @@
 // The result of a backtest, from /api/promhive/backtest and `promhive tool backtest --format=json`. Times are ms since
-// the epoch.
+// the epoch. A backtest evaluates rules over stored samples, to show which alerts they would have raised.
 
 type LabelSet = Readonly<Record<string, string>>
 
@@ -8,8 +8,8 @@ export type Backtest = Readonly<{
   endMs: number
   rules: readonly RuleBacktest[]
   /**
-   * Selectors that lack the samples of recording rules in the backtested files. If there are any, alerts may be
-   * missing.
+   * Selectors that read the result of a recording rule in the backtested files, but lack its samples. If there are any,
+   * alerts may be missing.
    */
   unrecorded: readonly string[]
   /** Null if the routes of the Alertmanager are unknown; a warning says why. */

@@ -13,9 +13,9 @@ export const stateFolders: readonly string[] = [
 ]
 /** The state folders that clients of releases 0.3 and 0.4 expect. They would mistake any other folder for a block. */
 export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
-/** See src/storage/shards/shared/origin-file.ts. */
+/** The external labels and deletions of the storage that was backed up (src/storage/shards/shared/origin-file.ts). */
 export const originFile = 'origin/server.json'
-/** See protocols/bus/blind-spot-records.ts. */
+/** What monitoring has stopped seeing, such as a sender or a job (protocols/bus/blind-spot-records.ts). */
 export const blindSpotsFile = 'rule-state/blind-spots'
 /**
  * Files that consist of length-delimited entries. Their readers keep the newest version of each entry, so the files of
@@ -28,12 +28,12 @@ export const entryFiles: readonly string[] = [
   'rule-state/records',
   blindSpotsFile,
 ]
-/** See protocols/bus/incident-records.ts. The files of several nodes are concatenated too. */
+/** The history of alerts (protocols/bus/incident-records.ts). The files of several nodes are concatenated too. */
 export const incidentsFile = 'incidents/records'
-/** See src/ingest/pushgateway/persistence.ts. It has no journal in a backup. */
+/** The Pushgateway's groups (src/ingest/pushgateway/persistence.ts). A backup has no journal of later changes. */
 export const pushedGroupsFile = 'pushgateway/metrics'
 
-/** See actors/membership/target-owners.ts. Only the backup of a hive has it. */
+/** Which node scrapes which local targets (actors/membership/target-owners.ts). Only the backup of a hive has it. */
 export const targetOwnersFile = 'target-owners/nodes.json'
 
 /** `path` is relative to a data directory. */

@@ -9,6 +9,7 @@ export type GrowthData = Readonly<{
   sinceMs: number
   addedSeries: number
   seriesByMetricName: readonly Grown[]
+  /** By the values of the label that the request names in `focusLabel`. */
   seriesByFocusLabelValue: readonly Grown[]
   /** For each label, the number of values that the new series have. */
   newValuesByLabelName: readonly Readonly<{ name: string; value: number }>[]
@@ -65,7 +66,10 @@ export type UnusedMetricsData = Readonly<{
   observedMs: number
   /** No metric is listed before it has been observed for this long. */
   observedMsMin: number
-  /** The time to offer for a retention rule. Null with a bucket, or if the general retention is as short. */
+  /**
+   * The time to suggest for a retention rule that removes these metrics early. Null with a bucket, or if the general
+   * retention is as short.
+   */
   shortRetentionDays: number | null
   /** The largest first. */
   metrics: readonly UnusedMetric[]

@@ -1,5 +1,5 @@
 // The response of /api/promhive/changes: the series that behaved differently in a range than before it. The web
-// application and the command line describe them with the same words.
+// application and the command line describe them with the same words. The time before the range is the baseline.
 import { farthestFrom, levelStepOf, medianOf } from './level-step.ts'
 
 export const changesApi = 'api/promhive/changes'
@@ -44,6 +44,7 @@ export type Changes = Readonly<{
   /** The range, which ends now at the latest. */
   startMs: number
   endMs: number
+  /** The length of the baseline. */
   baselineMs: number
   /** The time of each entry of `values`, which is the end of its step. */
   timesMs: readonly number[]
@@ -94,6 +95,7 @@ function movementText(
   { value: text, time }: ChangeFormats,
 ): string {
   const levels = points.map(({ level }) => level)
+  // A jump to a new steady level, which lasts from the index `first` to `last`; null for a ramp, a spike or noise
   const step = levelStepOf(levels, before)
   const extreme = farthestFrom(before, levels)
   const usual = step?.level ?? medianOf(levels, before)

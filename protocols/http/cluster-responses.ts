@@ -9,7 +9,7 @@ export type LocalTargetStatus = Readonly<{
   nodeLabel?: string
 }>
 
-/** What an assignment has done with a target. */
+/** What has happened to a target in an assignment: an operator's order to give local targets to another node. */
 export type AssignedTarget = Readonly<{
   job: string
   instance: string
@@ -40,6 +40,7 @@ export type ClusterNodeStatus = Readonly<{
   state: NodeState
   /** Whether the node was heard from within the last seconds. */
   alive: boolean
+  /** The time since it was last heard from. */
   silentSeconds: number
   /** Set while others do the node's work, because this part of it is slow. */
   slow?: 'network' | 'disk' | undefined
@@ -106,13 +107,15 @@ export type NatsServerStatus = Readonly<{ name: string; state: 'current' | 'behi
 export type MachineLoss = Readonly<{ survives: 'yes' | 'degraded' | 'no' | 'unknown'; text: string }>
 export type ClusterStatus = Readonly<{
   hive: string
-  /** The nodes that run NATS, if the hive manages it. */
+  /** The nodes that run NATS, if the hive manages it. `generation` grows with each change of that set. */
   managedNats?: Readonly<{ generation: number; nodes: readonly string[] }>
   /** The node that answers. */
   node: string
+  /** The revision of its table. */
   revision: number
   /** This node has no contact with the others: its data is from the time when it lost contact. */
   cutOff: boolean
+  /** How many replicas each shard should have. */
   copies: number
   /** Records that wait on this node's disk because the NATS servers do not accept them. */
   recordsKept: number
@@ -126,7 +129,7 @@ export type ClusterStatus = Readonly<{
    */
   gone: GoneStatus | null
   nodes: readonly ClusterNodeStatus[]
-  /** For each shard, the names of nodes. */
+  /** For each shard, the names of the nodes that have an in-sync replica (`ready`), and of those that build one. */
   shards: readonly Readonly<{ ready: readonly string[]; copying: readonly string[] }>[]
   /** Larger than the number of shards while these are splitting. */
   shardsWanted: number
@@ -140,7 +143,8 @@ export type ClusterStatus = Readonly<{
    */
   warnings?: readonly string[]
   /**
-   * The servers of replicated streams, so none with a single server. Missing before release 0.7, as is `machineLoss`.
+   * The NATS servers, whose state is known from the streams that they replicate. A single server replicates none, so
+   * the list is then empty. Missing before release 0.7, as is `machineLoss`.
    */
   natsServers?: readonly NatsServerStatus[]
   machineLoss?: MachineLoss

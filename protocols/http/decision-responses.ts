@@ -6,11 +6,13 @@ export type DecisionResponse = Readonly<{
   at: string
   /** The last time, if the same decision was repeated. */
   lastAt?: string
+  /** How often it was made, if it was repeated. */
   times?: number
   receiver?: string
   why?: string
   group?: string
   alerts: readonly Readonly<{ fingerprint: string; labels: Readonly<Record<string, string>> }>[]
+  /** The number of further alerts that the list omits to stay short. The other `…LeftOut` fields count likewise. */
   alertsLeftOut?: number
 }>
 

@@ -3,7 +3,7 @@
 export const deliveriesPath = 'api/promhive/deliveries'
 /** Tests a receiver of the configuration file. */
 export const receiverTestPath = 'api/promhive/receivers/test'
-/** Tests a receiver of the caller's saved configuration. */
+/** Tests a receiver of the configuration that the caller has saved through the API. */
 export const savedReceiverTestPath = 'api/promhive/config/test'
 
 export const receiverFailingMetricName = 'promhive_alertmanager_receiver_failing'
@@ -22,6 +22,7 @@ export type IntegrationDeliveriesResponse = Readonly<{
     lastAt: string
     /** Hidden from tenants if the receiver is shared, because it may quote the alerts of others. */
     error?: string
+    /** Whether it has stopped retrying a notification. */
     hasGivenUp: boolean
   }> | null
   /** Whether it has given up a notification, or has failed for five minutes. */

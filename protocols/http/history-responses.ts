@@ -1,4 +1,4 @@
-// The response of /api/promhive/history, about the bucket. Times are in ms since 1970.
+// The response of /api/promhive/history, about the samples in the object storage bucket. Times are in ms since 1970.
 
 export type HistoryOverview = Readonly<{
   /** `s3://name/prefix` or a directory. */
@@ -7,7 +7,7 @@ export type HistoryOverview = Readonly<{
   listedMs: number | null
   /** This server's own samples are in the bucket up to this time; null if none are. */
   uploadedUntilMs: number | null
-  /** Sorted: own sources first, then by labels and resolution. */
+  /** Sorted: those of this server (`isOwn`) first, then by labels and resolution. */
   groups: readonly HistoryGroup[]
   /** Blocks that are not yet uploaded, from oldest to newest. */
   waiting: readonly Readonly<{ startMs: number; endMs: number }>[]

@@ -1,5 +1,5 @@
 // An incident in words and as Markdown, for the API and for its page. Texts of users are escaped, so they stay text
-// wherever it is pasted.
+// wherever it is pasted. An incident is the history of one alert, from pending to resolved.
 import type { DataEnd, Incident, IncidentEvent } from './incidents.ts'
 
 /** The server and the browser each have their own code for time zones and labels. */
@@ -45,6 +45,7 @@ function urlLength(word: string): number {
 function escaped(text: string, bar = '|'): string {
   const link = (word: string, length: number): string =>
     `<${word.slice(0, length).replaceAll('|', bar)}>${escapedText(word.slice(length))}`
+  // The pattern has a capturing group, so the parts with odd indexes are the URLs
   return text
     .split(/(https?:\/\/[^\s\p{C}<>"`\\]+)/iu)
     .map((part, i) => (i % 2 === 0 ? escapedText(part) : link(part, urlLength(part))))
@@ -54,6 +55,7 @@ function escaped(text: string, bar = '|'): string {
 /** The fence is longer than any run of backticks in the text, so that the text cannot close the block. */
 function codeBlock(text: string): string {
   const fence = '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), 3))
+  // The pattern matches all control characters except line feeds and tabs
   return `${fence}\n${text.replace(/[^\P{Cc}\n\t]/gu, ' ')}\n${fence}`
 }
 
@@ -63,7 +65,7 @@ const endTexts = {
   unknown: 'Ended at about this time',
 }
 
-/** Such as `web2:9100 (node) went down`. */
+/** Says why the data of an alert ended, such as `web2:9100 (node) went down`. */
 export function dataEndText({ cause, target, hasOtherTargets }: DataEnd): string {
   const { instance = 'a target', job } = target
   const name = job === undefined ? instance : `${instance} (${job})`

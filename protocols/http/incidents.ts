@@ -97,7 +97,7 @@ export type Incident = ListedIncident &
     timeline: readonly IncidentEvent[]
     /** Whether events in the middle of a long timeline were dropped. */
     isTimelineShortened: boolean
-    /** The deployments nearest to its start, oldest first. Missing in release 0.5. */
+    /** The deployments (changes of a program's version) nearest to its start, oldest first. Missing in release 0.5. */
     deployments?: readonly IncidentDeployment[]
   }>
 
@@ -128,7 +128,10 @@ export type IncidentEvent = Readonly<{ atMs: number }> &
          * alerts.
          */
         detail: string
-        /** The two parts of `detail`. With the outcome `sent`, an error made it go out as plain text. */
+        /**
+         * The two parts of `detail`. An `error` with the outcome `sent` means that the notification went out as plain
+         * text, because of that error.
+         */
         reason?: string
         error?: string
       }>

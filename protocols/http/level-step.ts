@@ -9,9 +9,13 @@ export type LevelStep = Readonly<{ level: number; first: number; last: number }>
 
 /** A level counts as steady within this share of the step's height. */
 const tolerance = 0.25
+/** At least this share of the levels must be steady, both within the step and outside of it. */
 const steadyShareMin = 0.8
 
-/** Null if the levels do not form a step, but for example a ramp, a spike or noise. */
+/**
+ * Null if the levels do not form a step, but for example a ramp, a spike or noise.
+ * @param before the usual value before the range.
+ */
 export function levelStepOf(levels: readonly number[], before: number): LevelStep | null {
   const height = farthestFrom(before, levels) - before
   const isPastHalf = (level: number): boolean => (level - before) / height >= 0.5

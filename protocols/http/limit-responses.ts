@@ -39,7 +39,8 @@ export type TenantLimitsResponse = Pick<LimitsResponse, 'limits' | 'refusals'> &
   }>
 
 /**
- * `by` is a label name, `__total__` or `__memory__`.
+ * `by` is a label name for the limit on the series with one `value` of that label. It is `__total__` for the limit on
+ * all series, and `__memory__` for what the memory allows; `value` is then ''. Only `enforced` limits refuse series.
  * `limit` and `used` are numbers of series; in a hive, estimated from this node's shards.
  */
 export type LimitUse = Readonly<{ by: string; value: string; limit: number; used: number; enforced: boolean }>

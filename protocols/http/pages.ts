@@ -10,7 +10,7 @@ export type Page = Readonly<{
   group?: '' | 'Metrics' | 'Alerting' | 'Scraping' | 'Server'
   /** The page whose link is highlighted while this one is open. */
   of?: string
-  /** What a server must have to show the page. */
+  /** What a server must have to show the page. `history` is a bucket, and `monitors` are Kubernetes resources. */
   needs?: 'samples' | 'alertmanager' | 'history' | 'hive' | 'monitors' | 'saved routes'
   /** The page concerns the whole server, so tenants get no link to it. */
   wholeServer?: boolean

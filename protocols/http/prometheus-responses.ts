@@ -6,7 +6,7 @@ export type LabelMap = Readonly<Record<string, string>>
 
 /** `[unix seconds, value as text]` */
 export type WireSample = readonly [seconds: number, value: string]
-/** `[boundary rule 0…3, lower, upper, count]` */
+/** `boundaries` says which bounds belong to the bucket: 0 the upper one, 1 the lower one, 2 neither, 3 both. */
 export type WireBucket = readonly [boundaries: number, lower: string, upper: string, count: string]
 export type WireHistogram = Readonly<{ count: string; sum: string; buckets?: readonly WireBucket[] }>
 export type WireSeries = Readonly<{
@@ -113,7 +113,10 @@ type RuleCommon = Readonly<{
   /** An extension of Promhive, only for rules that cannot have a result. */
   emptySelectors?: readonly EmptySelectorData[]
 }>
-/** See EmptySelector in protocols/bus/status.ts. */
+/**
+ * A selector that finds nothing. `unknown`: no sample of the metric is stored. `ended`: its series have ended.
+ * `labels`: they have other label values. `vanished` names a target that is up, and should expose the metric.
+ */
 export type EmptySelectorData = Readonly<{
   selector: string
   reason: 'unknown' | 'ended' | 'labels'
@@ -145,15 +148,16 @@ export type RulesData = Readonly<{
     lastEvaluation: string
     /** An extension of Promhive, only for paused groups. */
     pausedUntil?: string
-    /** Until then, alerts from before a downtime cannot end. */
+    /**
+     * After a time in which nothing was scraped, queries lack recent samples for a while, which would resolve alerts
+     * falsely. So the group keeps its earlier alerts until this time.
+     */
     warmUpUntil?: string
     /** In a hive: which node does this work and why, if that is unusual. */
     ownerReason?: string
-    /**
-     * Extensions of Promhive: the labels of the only series that the group reads and writes; and where it was saved by
-     * API.
-     */
+    /** An extension of Promhive: the labels of the group's tenant. It reads and writes only series that have them. */
     owner?: LabelMap
+    /** An extension of Promhive, only for a group that was saved through the API. */
     saved?: SavedGroupAddress
   }>[]
   groupNextToken?: string
@@ -221,7 +225,7 @@ export type AlertCounts = Readonly<{
   severities: Readonly<Record<string, number>>
   /** The number of targets whose scrapes fail. */
   targetsDown: number
-  /** The number of sites whose probes fail; null if these samples cannot be read. */
+  /** The number of web sites whose probes fail; null if these samples cannot be read. */
   sitesDown: number | null
   /** The number of the hive's nodes that are not heard from. */
   nodesSilent: number

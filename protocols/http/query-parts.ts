@@ -1,5 +1,5 @@
 // The response of /api/promhive/query_parts: an expression, divided into the parts from which it is calculated.
-// Each part's text is an expression that can be queried.
+// Each part's text is an expression that can be queried. The list of a server's running queries is here too.
 
 export type QueryPart = Readonly<{
   /** The part as a complete expression. */
@@ -34,5 +34,6 @@ export type QueryOfServer = Readonly<{
 export type QueriesOfServer = Readonly<{
   running: readonly QueryOfServer[]
   slowest: readonly QueryOfServer[]
+  /** Whether the caller may stop running queries. */
   canStop: boolean
 }>

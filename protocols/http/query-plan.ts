@@ -28,7 +28,7 @@ export type Transfer = Readonly<{ series: number; bytes: number }>
 /** What a refresh of a range query would take from its previous result. */
 export type StepReuse = Readonly<{
   steps: number
-  /** The steps that are kept, and whose samples have not changed. */
+  /** The steps whose earlier results are cached, and whose samples have not changed. */
   reusableSteps: number
   /** Why the query does not reuse steps. Present whenever `reusableSteps` is 0. */
   reason?: string

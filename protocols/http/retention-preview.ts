@@ -13,7 +13,7 @@ export type RuleRemoval = Readonly<{
 export type RulePreview = Readonly<{
   /** The selector; '' for all series. Null for the series without a rule, which have the general retention. */
   match: string | null
-  /** Null without a limit. */
+  /** How long the samples are kept; null without a limit. */
   timeMs: number | null
   /** The largest number of series that were stored for any one time. */
   series: number
@@ -21,6 +21,6 @@ export type RulePreview = Readonly<{
   oldestMs: number | null
   /** The space that its blocks will take at the present growth; null if they grow without a limit. */
   neededBytes: number | null
-  /** The next removal; null if there will be none, or while the rules are held. */
+  /** The next removal; null if there will be none, or while something keeps the rules from acting. */
   next: RuleRemoval | null
 }>

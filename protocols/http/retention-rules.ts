@@ -1,11 +1,18 @@
-// The state of a server's retention rules (--storage.retention.file).
+// The state of a server's retention rules (--storage.retention.file). A rule says how long some series are kept.
+// Changed rules take effect only after a delay, so that a mistake can be corrected before it removes samples.
 
 export type RetentionRuleData = Readonly<{
   /** The selector; '' for all series. */
   match: string
+  /** How long their samples are kept. */
   timeMs: number
 }>
 
+/**
+ * `members`: other nodes of the hive are not ready for the rules. `file`: the file differs from the loaded rules.
+ * `clock`: the time is in doubt. `sidecar`: a Thanos sidecar has yet to upload a block. With the others, a block cannot
+ * be rewritten now.
+ */
 export const retentionHoldReasons = [
   'members',
   'file',

@@ -14,7 +14,7 @@ export type SavedRoutesData = Readonly<{
   version: string
   /** The newest first. */
   versions: readonly VersionData[]
-  /** The origins to which receivers may connect. */
+  /** The origins to which receivers may connect, such as https://hooks.slack.com. */
   destinations: readonly string[]
   /** Why the current version does not work as it is written. */
   problems: readonly string[]

@@ -4,7 +4,7 @@
 //   the silence of a window    1f0c2a9e-77b1-8c3d-9a10-01a2f3b4c5d6   (ends with the window's start in milliseconds)
 //
 // Both are UUIDs of version 8, and all other silences have version 4. No Alertmanager lets a client choose an id, so an
-// edited comment or a copy cannot make a silence part of a schedule.
+// edited comment or a copy cannot make a silence part of a schedule. A window is one period in which a schedule mutes.
 
 /** GET lists the schedules, and POST adds one. Relative to the Alertmanager's URL. */
 export const schedulesPath = 'api/promhive/schedules'
@@ -86,10 +86,12 @@ export const isDay = (text: string): boolean => /^\d{4}-\d\d-\d\d$/.test(text)
 const idPattern = /^([0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[0-9a-f]{4}-)([0-9a-f]{12})$/
 const noStart = '0'.repeat(12)
 
+/** Makes a schedule's id from a random UUID: sets its version to 8, and its last group to zeros. */
 export const scheduleIdFrom = (uuid: string): string => `${uuid.slice(0, 14)}8${uuid.slice(15, 24)}${noStart}`
 
 export const isScheduleId = (id: string): boolean => id.endsWith(noStart) && idPattern.test(id)
 
+/** The id of the silence for the window that starts at `startMs`. */
 export const occurrenceId = (scheduleId: string, startMs: number): string =>
   scheduleId.slice(0, 24) + startMs.toString(16).padStart(12, '0')
 

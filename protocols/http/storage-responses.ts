@@ -1,4 +1,7 @@
 // The responses of /api/promhive/storage*: what takes the space of one server's or node's disk, and how long it lasts.
+//
+// A plain block has Prometheus' encoding. With --storage.dense-after, old ones are converted to dense blocks, whose
+// encoding is more compact.
 import type { RulePreview } from './retention-preview.ts'
 import type { RetentionRulesStatus } from './retention-rules.ts'
 
@@ -74,9 +77,10 @@ export type BlockPeriod = Readonly<{
 }>
 
 export type ConversionProgress = Readonly<{
+  /** The age from which blocks are converted. */
   afterMs: number
   denseBlocks: number
-  /** Plain blocks that are old enough, including those that are held. */
+  /** Plain blocks that are old enough, including those in `holds`. */
   pendingBlocks: number
   pendingBytes: number
   /** Since the server started. */

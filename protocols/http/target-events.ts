@@ -1,5 +1,6 @@
 // Finds restarts, deployments, new configurations and failed scrapes in the raw samples of targets, so their times are
-// exact. Pages show all of them, and the server keeps the deployments with their incidents.
+// exact. Pages show all of them, and the server keeps the deployments with their incidents (the histories of
+// alerts).
 //
 // Events have three sources:
 // - metrics whose value is a time: a boot, a start, or a reload of the configuration;
@@ -16,6 +17,7 @@ export type NearbyEvent = Readonly<{
   text: string
   /** The labels of the target or alert. */
   labels: LabelSet
+  /** `off` is neutral. */
   level: 'bad' | 'good' | 'off'
   /** Selects the icon. */
   kind?: 'started' | 'reloaded' | 'deployed' | 'down' | 'up' | 'pending' | 'fired' | 'ended'
@@ -92,7 +94,7 @@ export function isRelated(labels: LabelSet, alert: LabelSet): boolean {
 }
 
 type Version = Readonly<{ atMs: number; version: string }>
-/** `versions` has the samples of each metric with a version, the oldest first. */
+/** `versions` has for each `*_build_info` metric the version at each scrape, the oldest first. */
 type Target = Readonly<{
   labels: LabelSet
   series: readonly RawSeries[]

@@ -58,8 +58,9 @@ export type TrialReport = Readonly<{
   /** Rules with a range that is no longer than the interval of its samples. */
   shortRanges: readonly Remark[]
   noisiest: readonly Remark[]
+  /** The notifications that the trial would have sent. */
   notified: readonly Remark[]
-  /** Flags and settings that `serve` would apply. */
+  /** Flags and settings that the trial does not apply, although `serve` would. */
   switchedOff: readonly Remark[]
 }>
 

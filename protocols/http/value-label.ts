@@ -2,8 +2,8 @@
 // too.
 
 /**
- * An action that prints the value. Conditions, as in `{{ if gt $value 9.0 }}page{{ end }}`, and assignments print
- * nothing.
+ * Whether an action (the text between `{{` and `}}`) prints the value. Comments, assignments and conditions, as in
+ * `{{ if gt $value 9.0 }}page{{ end }}`, print nothing.
  */
 const printsValue = (action: string): boolean =>
   /\$value\b|\.Value\b|\|\s*value\b/.test(action) && !/^-?\s*(if\b|else\b|\/\*|\$\w+\s*:?=)/.test(action)

@@ -1,4 +1,5 @@
-// Responses of /api/promhive/verification.
+// Responses of /api/promhive/verification. A verification checks the stored samples for damage. A loss is a time range
+// in which samples may be missing.
 
 /** The running or last verification of one node. */
 export type NodeVerification = Readonly<{

@@ -8,6 +8,7 @@ export function printIp(bytes: Uint8Array): string {
   if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff) return bytes.subarray(12).join('.')
   // the longest run of zeros is omitted, or the first one of several equally long runs (RFC 5952)
   let from = 0
+  // Starts at 1, because a single zero is not omitted
   let longest = 1
   for (let i = 0; i < 8; i++) {
     let to = i
@@ -25,6 +26,7 @@ export function printIp(bytes: Uint8Array): string {
 export function parseIp(text: string): Uint8Array {
   const wrong = (): PromhiveError => new PromhiveError('BAD_REQUEST', `${JSON.stringify(text)} is not an IP address`)
   const four = (part: string): number[] => {
+    // 256 stands for a part that is not a number, which the next line rejects
     const bytes = part.split('.').map((byte) => (/^\d{1,3}$/.test(byte) ? Number(byte) : 256))
     if (bytes.length !== 4 || bytes.some((byte) => byte > 255)) throw wrong()
     return bytes

@@ -15,8 +15,10 @@ export function expandLzw(bytes: Uint8Array, bytesMax: number): Uint8Array {
   // start and joint length.
   const startOf = new Uint32Array(1 << widthMax)
   const lengthOf = new Uint32Array(1 << widthMax)
+  // The bits of each code, and the highest code in the tables
   let width = 9
   let highest = end
+  // Input that has been read but not yet used, and the number of its bits
   let bits = 0
   let held = 0
   let at = 0

@@ -5,7 +5,8 @@
 //   compress 9 · fields: Algo, Buf (lzw.ts)                   label    244 · length <1b> · text
 //   checksum 12 · CRC-32 <4b> of the rest
 //
-// memberlist's "user" is the program that embeds it, here the Alertmanager.
+// memberlist's "user" is the program that embeds it, here the Alertmanager. The label (--cluster.label) keeps clusters
+// apart; '' means none. A node raises its incarnation, a counter, to refute a report that it is suspect or dead.
 // Source: memberlist's net.go, state.go, label.go, protocol version 2 to 5.
 import { crc32 } from '../../src/core/base/crc32.ts'
 import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
@@ -179,6 +180,7 @@ export function encodePacket(messages: readonly Uint8Array[], label: string): Ui
   const writer = new ByteWriter(size + 3 * label.length + 9)
   writeLabel(writer, label)
   writer.u8(types.checksum)
+  // Room for the checksum, which is filled in below
   writer.u32be(0)
   const start = writer.length
   if (messages.length > 1) {

@@ -34,6 +34,7 @@ export class MsgpackReader {
     this.at = at
   }
 
+  /** Advances by `count` bytes, and returns the offset of the first one. */
   #take(count: number): number {
     const from = this.at
     if (from + count > this.bytes.length) throw new ShortError(from + count)
@@ -55,6 +56,7 @@ export class MsgpackReader {
   value(depth: number): Field {
     if (depth > depthMax) throw new PromhiveError('DECODE', 'cannot decode message: nested too deeply')
     const type = this.bytes[this.#take(1)]!
+    // The first byte gives the type. Small integers, and the sizes of small maps, lists and texts, are part of it.
     if (type < 0x80) return type
     if (type < 0x90) return this.#map(type & 15, depth)
     if (type < 0xa0) return this.#list(type & 15, depth)
@@ -142,6 +144,7 @@ export function writeFields(
   fields: Readonly<Record<string, string | number | boolean | Uint8Array>>,
 ): void {
   const entries = Object.entries(fields)
+  // The header of a map with at most 15 entries
   writer.u8(0x80 | entries.length)
   for (const [name, value] of entries) {
     let encoded = names.get(name)

@@ -1,6 +1,7 @@
 // memberlist's messages over TCP. A connection carries one message and, for some types, one response. Messages have no
 // length prefix, so decoding is retried whenever more bytes have arrived, until the message is complete.
-// The "user" is the program that embeds memberlist, here the Alertmanager.
+// The "user" is the program that embeds memberlist, here the Alertmanager. A message may begin with a label
+// (--cluster.label), which keeps clusters apart; '' means none.
 //
 //   push-pull 6 · fields: Nodes, UserStateLen, Join · fields of each node · state of the user          answered by the same
 //   user      8 · fields: UserMsgLen · data
@@ -75,6 +76,7 @@ export function decodeStreamMessage(bytes: Uint8Array, label: string): StreamMes
   try {
     const reader = new MsgpackReader(bytes)
     let found = ''
+    // A label is its type, one byte for its length, and its text. Without one, the first byte is read again.
     if (reader.raw(1)[0] === types.label) found = new TextDecoder().decode(reader.raw(reader.raw(1)[0]!))
     else reader.at = 0
     if (found !== label)

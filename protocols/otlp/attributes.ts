@@ -2,6 +2,8 @@
 //
 //   AnyValue  1 string   2 bool   3 int   4 double   5 array { 1 values* }   6 list { 1 KeyValue* }   7 bytes
 //
+// These are protobuf field numbers. The code compares tags, which are the field number * 8 + the wire type.
+// `reader.span()` reads the length of a nested message, and returns its end.
 // Source: opentelemetry/proto/common/v1/common.proto; the texts are the same as those of pdata's Value.AsString.
 import { base64 } from '../../src/core/base/bytes.ts'
 import { unicodeEscape } from '../../src/core/base/escapes.ts'
@@ -121,6 +123,7 @@ function readInteger(reader: ProtoReader): number | bigint {
   const start = reader.at
   const value = reader.int64()
   if (Number.isSafeInteger(value)) return value
+  // A number has rounded it, so the varint's bytes are read again, from the most significant one
   let exact = 0n
   for (let at = reader.at - 1; at >= start; at--) exact = (exact << 7n) | BigInt(reader.bytes[at]! & 0x7f)
   return BigInt.asIntN(64, exact)
@@ -129,6 +132,7 @@ function readInteger(reader: ProtoReader): number | bigint {
 function textOfValue(value: Value): string {
   if (value === null) return ''
   if (typeof value === 'string') return value
+  // For NaN and infinities, AsString returns the text of Go's error
   if (typeof value === 'number')
     return Number.isFinite(value) ? numberText(value) : `json: unsupported value: ${specialText(value)}`
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value)

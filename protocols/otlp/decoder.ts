@@ -6,7 +6,7 @@
 //
 // `metric` lists protobuf field numbers. The code compares tags, which are the field number * 8 + the wire type: 0x2a
 // is a gauge, 0x3a a sum, 0x4a a histogram, 0x52 an exponential histogram and 0x5a a summary. `key` is the layout of a
-// series' key in the cache.
+// series' key in the cache, which gives its handle: the number by which the storage knows the series.
 //
 // Source: opentelemetry/proto/metrics/v1/metrics.proto; for the conversion: prometheus storage/remote/otlptranslator.
 import { ByteWriter } from '../../src/core/base/bytes.ts'
@@ -32,9 +32,10 @@ export type OtlpOptions = OtlpTranslation &
   Readonly<{
     /** The lookback of queries. Samples of target_info are generated at half this interval. */
     lookbackMs: number
-    /** How deltas are handled; `refuse` reports them in the response. */
+    /** How deltas are handled. `refuse` reports them in the response, and `keep` stores them unchanged. */
     deltas: 'refuse' | 'add up' | 'keep'
     typeAndUnitLabels: boolean
+    /** Adds a zero at the start time of a series (--enable-feature=created-timestamp-zero-ingestion). */
     startZeros: boolean
     /** Stores start times (--enable-feature=st-storage). */
     startTimes?: boolean
@@ -64,6 +65,7 @@ export class OtlpDecoder extends WriteDecoder {
    * rejected data point.
    */
   readonly infos = new WriteColumns()
+  /** The running totals of the series that are sent as deltas. */
   readonly streams: DeltaStreams
   /** Data points of the last message that have a sum although their count is 0. */
   emptyWithSum = 0
@@ -81,6 +83,7 @@ export class OtlpDecoder extends WriteDecoder {
   readonly #point = new Point()
   readonly #metric = new MetricText()
   #nowMs = 0
+  /** The range of the current resource's data points, which target_info must cover. */
   #earliestMs = Infinity
   #latestMs = 0
   /** Whether the current resource has metrics of each temporality. Gauges and summaries have none. */
@@ -120,6 +123,7 @@ export class OtlpDecoder extends WriteDecoder {
   /** Reads a message, a few data points per step. After PromhiveError DECODE, the columns must not be used. */
   *steps(bytes: Uint8Array, nowMs: number): Steps {
     const { reader, naming } = this
+    // These calls also forget the previous message, and remove idle series and streams
     this.begin(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), bytes.length, nowMs, 0)
     naming.begin(reader, nowMs, this.cache.partition)
     this.#nowMs = nowMs
@@ -140,6 +144,7 @@ export class OtlpDecoder extends WriteDecoder {
       for (const scope of resource.scopes) {
         naming.enterScope(scope)
         this.#sender = 0
+        // `metrics` has the start and the end offset of each metric
         for (let i = 0; i < scope.metrics.length; i += 2) {
           this.#enterMetric(scope.metrics[i]!, scope.metrics[i + 1]!)
           while (this.#hasPoints) {
@@ -304,6 +309,7 @@ export class OtlpDecoder extends WriteDecoder {
     else this.#addSummary()
   }
 
+  /** Appends the bytes of the attribute at the reader's position to the key. */
   readonly #copyAttribute = (): void => {
     const { reader } = this
     const stop = reader.span()
@@ -336,6 +342,7 @@ export class OtlpDecoder extends WriteDecoder {
 
   #addExplicit(): void {
     const { count, sum, hasSum, bounds, counts } = this.#point
+    // The bucket up to +Inf is implied. If a sender lists it, the count "above +Inf" is added to the last bucket.
     if (bounds.at(-1) === Infinity) {
       this.infiniteBounds++
       bounds.pop()
@@ -352,6 +359,7 @@ export class OtlpDecoder extends WriteDecoder {
     if (hasSum) this.#add(this.#series(seriesParts.sum, 0), point.sum)
     this.#add(this.#series(seriesParts.count, 0), point.count)
     let below = 0
+    // The first exemplar that no bucket has taken yet
     let next = 0
     for (let i = 0; i <= point.bounds.length; i++) {
       if (i >= point.counts.length && i < point.bounds.length) continue
@@ -420,7 +428,7 @@ export class OtlpDecoder extends WriteDecoder {
     if (timeMs <= this.timeMaxMs) this.columns.exemplars.push({ handle, labels, value, timeMs, hasTime: timeMs !== 0 })
   }
 
-  /** Returns the handle of one of the data point's series. */
+  /** Returns the handle of one of the data point's series. `bound` matters only for a bucket or a quantile. */
   #series(part: SeriesPart, bound: number): number {
     const key = this.#key
     key.length = this.#keyLength
@@ -445,7 +453,8 @@ export class OtlpDecoder extends WriteDecoder {
     if (handle < 0) {
       this.#guarded(() => {
         const labels = this.naming.labelsOfInfo()
-        // An idle SDK repeats its cumulative metrics, but sends no deltas
+        // An idle SDK repeats its cumulative metrics, but sends no deltas. With only deltas, target_info is therefore
+        // sporadic: a pause in its samples does not mean that it has ended.
         const isSporadic = this.#hasDeltas && !this.#hasCumulative
         if (labels !== null) handle = this.openBytes(labels, key.bytes, key.view, 0, key.length, isSporadic)
       })

@@ -6,6 +6,7 @@ import { add, copyToSchema } from '../../src/core/model/histogram-arithmetic.ts'
 import { exponentialSchemaMin } from '../../src/core/model/histogram-bounds.ts'
 import type { ExplicitPoint } from './histogram.ts'
 
+/** `timeMs` is the timestamp of the last delta, and `seenMs` the time at which it arrived. */
 type Stream = { startMs: number; timeMs: number; total: unknown; seenMs: number }
 
 const streamsMax = 500_000
@@ -38,7 +39,7 @@ export class DeltaStreams {
   /** The number for the identity of a sender. It stays the same for as long as the sender has streams. */
   senderOf(identity: string, nowMs: number): number {
     const number = this.#senders.get(identity)?.number ?? ++this.#senderLast
-    // Without room for a stream, a new sender needs no number
+    // Deleting and setting moves a known sender to the end. Without room for a stream, a new one is not remembered.
     if (this.#senders.delete(identity) || this.#streams.size < this.#streamsMax)
       this.#senders.set(identity, { number, seenMs: nowMs })
     return number
@@ -98,6 +99,7 @@ export function addExplicit(total: ExplicitPoint, delta: ExplicitPoint): Explici
 const bucketsMax = 160
 
 export function addExponential(total: Histogram, delta: Histogram): Histogram {
+  // `add` fails only for histograms with custom buckets, which these never have
   let sum = add(total, delta)!.result
   while (
     Math.max(sum.positiveBuckets.length, sum.negativeBuckets.length) > bucketsMax &&

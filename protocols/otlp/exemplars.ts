@@ -2,6 +2,8 @@
 //
 //   Exemplar   2 time   3 double   4 span   5 trace   6 int   7 attributes*
 //
+// The code compares tags, which are the field number * 8 + the wire type. `reader.span()` reads the length of a field,
+// and returns its end.
 // Source: opentelemetry/proto/metrics/v1/metrics.proto.
 import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
@@ -42,6 +44,7 @@ function readExemplar(reader: ProtoReader): PointExemplar {
     else if (tag === 0x31) value = readFixed(reader, 'signed')
     else if (tag === 0x22 || tag === 0x2a) {
       const id = readId(reader)
+      // An id that is empty or all zeros means that there is none
       if (!/^0*$/.test(id)) ids.push([tag === 0x22 ? 'span_id' : 'trace_id', id])
     } else if (tag === 0x3a) attributes.push(readAttribute(reader))
     else reader.skip(tag)

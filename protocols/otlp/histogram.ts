@@ -51,6 +51,7 @@ export function exponentialHistogram(point: ExponentialPoint, isDelta: boolean):
 }
 
 export function customHistogram({ count, sum, bounds, counts }: ExplicitPoint, isDelta: boolean): Histogram {
+  // `side` adds 1 to each index, so the offset −1 makes the first bucket number 0
   const { spans, buckets } = side({ offset: -1, counts }, 0)
   return {
     isFloat: false,

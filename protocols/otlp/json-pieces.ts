@@ -95,6 +95,7 @@ class Unparsed {
   #wrapLargeMember(member: Uint8Array): object {
     if (this.isArray) return [parseInPieces(member, this.#level + 1)]
     const at = nextSeparator(member, 0, colon)
+    // The name is parsed with a dummy value, which resolves its escapes
     const [name] = Object.keys(parse(`{${utf8.decode(member.subarray(0, at))}:0}`) as object)
     return { [name!]: parseInPieces(member.subarray(at + 1), this.#level + 1) }
   }

@@ -113,6 +113,7 @@ function fromWords(name: string, unit: string, kind: NamedKind): string {
   const [main, per] = unitWords(unit).map(escapeUnit) as [string, string]
   const perWord = per === 'per_' ? '' : per.replace(/_$/, '')
   const mainWord = perWord === '' ? main : main.replace(/_$/, '')
+  // '' stands for a word that is not added, because the name already has it
   const added = [words.includes(main) ? '' : mainWord, words.includes(perWord) ? '' : perWord]
   appendAll(
     words,
@@ -160,6 +161,7 @@ export function labelNameOf(label: string, options: NamingOptions): Result<strin
 
 function escapedLabel(label: string, keepsUnderscores: boolean): string {
   if (keepsUnderscores) return label.replace(/[^a-zA-Z0-9]/gu, '_')
+  // Runs of other characters become one underscore, except the two at each end of a name such as `__name__`
   const isReserved = label.length >= 4 && label.startsWith('__') && label.endsWith('__')
   const made = (isReserved ? label.slice(2, -2) : label).replace(/[^a-zA-Z0-9]+/gu, '_')
   return isReserved ? `__${made}__` : made

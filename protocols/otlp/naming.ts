@@ -1,5 +1,5 @@
 // Finds the series of a data point: creates its key, and its labels if the key is new. Keeps the current resource and
-// scope.
+// scope. The key consists of the bytes that describe the series in an OTLP message, and finds it in the series cache.
 import { ByteWriter } from '../../src/core/base/bytes.ts'
 import { limits } from '../../src/core/base/limits.ts'
 import { labelBytes } from '../../src/core/model/label-bytes.ts'
@@ -37,8 +37,12 @@ export class MetricText {
   helpEnd = 0
   unitStart = 0
   unitEnd = 0
-  /** The tag of the field with the data points, which determines the kind of metric (decoder.ts); 0 for none. */
+  /**
+   * The protobuf tag of the field with the data points, which determines the kind of metric: 0x2a gauge, 0x3a sum,
+   * 0x4a histogram, 0x52 exponential histogram, 0x5a summary; 0 for none.
+   */
   field = 0
+  /** The offset at which that field ends. */
   dataEnd = 0
   isDelta = false
   /** Whether deltas are stored unchanged. */
@@ -147,6 +151,7 @@ export class Naming {
   beginInfoKey(key: ByteWriter): void {
     key.length = 0
     key.uvarint(this.#resourceId)
+    // In place of `field`, which is never 0 in the key of a metric
     key.u8(0)
   }
 
@@ -222,6 +227,7 @@ export class Naming {
   }
 
   #resourceAttributes(): Attribute[] {
+    // The attributes are field 1 of a Resource
     return readAttributes(this.#reader, this.#resource.message.start, this.#resource.message.end, 1)
   }
 }
@@ -237,6 +243,7 @@ function typeOf({ field, isMonotonic }: MetricText): MetricType {
   return field === 0x3a ? 'counter' : field === 0x5a ? 'summary' : 'histogram'
 }
 
+/** The field number of the attributes in the data points of this kind of metric. Summaries share that of numbers. */
 function attributeFieldOf(field: number): number {
   const kind = field === 0x4a ? 'histogram' : field === 0x52 ? 'exponential' : 'number'
   return pointTags[kind].attribute >>> 3

@@ -4,6 +4,8 @@
 //   request   1 ResourceMetrics*  { 1 Resource { 1 attributes* }   2 ScopeMetrics* }
 //   scope     ScopeMetrics        { 1 Scope { 1 name  2 version  3 attributes* }   2 Metric*   3 schema URL }
 //
+// These are protobuf field numbers. The code compares tags: 0x0a, 0x12 and 0x1a are the fields 1, 2 and 3.
+// `reader.span()` reads the length of a field, and returns its end.
 // Source: opentelemetry/proto/metrics/v1/metrics.proto.
 import type { ProtoReader } from '../remote/protobuf.ts'
 import { readAttributes } from './attributes.ts'
@@ -96,6 +98,7 @@ export function readRange(reader: ProtoReader): Range {
   return { start, end }
 }
 
+/** Skips an unknown field. One with a number up to `fieldsKnown` only gets here if its wire type is wrong. */
 function skipOther(reader: ProtoReader, tag: number, fieldsKnown: number): void {
   if (tag >>> 3 <= fieldsKnown) throw reader.wrongType(tag)
   reader.skip(tag)

@@ -14,7 +14,7 @@ import type { SideCounts } from './histogram.ts'
 
 export type PointKind = 'number' | 'histogram' | 'exponential' | 'summary'
 
-/** Tags of the fields whose numbers depend on the kind. */
+/** Tags of the fields whose numbers depend on the kind. Summaries have no exemplars, and no tag is 0. */
 export const pointTags: Readonly<Record<PointKind, Readonly<{ attribute: number; exemplar: number; flags: number }>>> =
   {
     number: { attribute: 0x3a, exemplar: 0x2a, flags: 0x40 },
@@ -44,6 +44,7 @@ export class Point {
   positive: SideCounts = none
   negative: SideCounts = none
   quantiles: { quantile: number; value: number }[] = []
+  /** Their number. They are only counted here. */
   exemplars = 0
 
   /** Reads the message up to `end`. Calls `attribute` for each attribute, with the reader at its length prefix. */

@@ -10,6 +10,7 @@ export type OtlpOutcome = Readonly<{
   /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
   lateRefusal?: string | undefined
   rejected: number
+  /** 0 unless the sender should retry. */
   retryAfterSeconds: number
 }>
 
@@ -23,7 +24,7 @@ const file = protoFile(`
 const successType = file('ExportMetricsServiceResponse')
 const statusType = file('Status')
 
-/** gRPC codes by HTTP status. */
+/** gRPC codes by HTTP status. Any other status gets 2, which is UNKNOWN. */
 const codes: Readonly<Record<number, number>> = { 400: 3, 404: 5, 413: 8, 415: 3, 500: 13, 503: 14 }
 
 /**

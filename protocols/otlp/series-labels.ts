@@ -99,6 +99,7 @@ export class SeriesLabels {
     return labelsFrom([...labels].filter(([, value]) => value !== ''))
   }
 
+  /** Converts attributes to labels, and joins the values of those that get the same name. `source` is for warnings. */
   #joined(attributes: readonly Attribute[], source: string): Map<string, string> {
     const labels = new Map<string, string>()
     const sorted = attributes.filter(([key]) => key !== metricNameLabel).sort(([a], [b]) => compareText(a, b))
@@ -111,6 +112,7 @@ export class SeriesLabels {
     return labels
   }
 
+  /** Records a warning that several attributes have become the label `name`. */
   #collide(name: string, attributes: readonly Attribute[], source: string): void {
     if (this.collisions.has(name)) return
     const keys = attributes.filter(([key]) => this.#name(key) === name).map(([key]) => JSON.stringify(key))
@@ -121,6 +123,7 @@ export class SeriesLabels {
   }
 }
 
+/** The labels `job` and `instance` of a resource, as far as it has them. */
 function identityOf(attributes: readonly Attribute[]): Attribute[] {
   const [namespace, service, instance] = identifying.map((key) => attributes.find(([one]) => one === key)?.[1])
   const job = service === undefined ? '' : namespace === undefined ? service : `${namespace}/${service}`

@@ -16,6 +16,7 @@ export type PprofProfile = Readonly<{
   sampleTypes: readonly ValueType[]
   /** The sample type that tools show first. */
   defaultType: string
+  /** What the distance between two samples is measured in. `period` is that distance. */
   periodType: ValueType
   period: number
   timeMs: number
@@ -40,6 +41,7 @@ const file = protoFile(`
   message Outline { repeated bytes sample_types = 1; repeated bytes strings = 6; }
 `)
 const profileType = file('Profile')
+/** Only the two fields of a Profile that `checkProfile` needs. */
 const outlineType = file<{ sampleTypes: Uint8Array[]; strings: Uint8Array[] }>('Outline')
 
 export function encodeProfile(profile: PprofProfile): Uint8Array {

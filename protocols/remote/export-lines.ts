@@ -73,11 +73,13 @@ function readLabels(json: string): Labels | null {
 
 /** Fast path: an insertion sort of pairs that are mostly in order. Null if a name occurs twice. */
 function readPlainLabels(json: string): Labels | null {
+  // Split at the quotes, the names are at 1, 5, 9, …, and each value is two pieces after its name
   const pieces = json.split('"')
   const labels: string[] = []
   for (let i = 1; i < pieces.length; i += 4) {
     const name = pieces[i]!
     let at = labels.length
+    // Only makes room for one more pair
     labels.push(name, name)
     for (; at > 0 && compareText(labels[at - 2]!, name) >= 0; at -= 2) {
       if (labels[at - 2] === name) return null
@@ -135,6 +137,7 @@ function readValues(bytes: Buffer, from: number, columns: SampleColumns): number
 function setValue(text: string, { values, bits }: SampleColumns, index: number): boolean {
   const value = text === 'null' ? NaN : parseGoFloat(text.replaceAll('"', ''))
   if (value === null) return false
+  // `bits` is the same memory as `values`. A staleness marker is a NaN with exactly these bits.
   if (Number.isNaN(value)) bits.set([staleLow, staleHigh], index * 2)
   else values[index] = value
   return true

@@ -34,6 +34,8 @@ const partLabels: Partial<Record<MetricType, string>> = { histogram: 'le', summa
 
 /**
  * Series sorted by family. Each metric has its buckets or quantiles first, then sum and count, as in client libraries.
+ * @param extra labels for all series, such as `job`. A line's own labels win, but its `job` becomes `exported_job`.
+ * @param nowMs the time of lines that have none.
  */
 export function seriesOf(
   body: Uint8Array,
@@ -87,6 +89,7 @@ function samplesOf(
   return samples.sort((a, b) => a.timeMs - b.timeMs)
 }
 
+/** Adds a line to its metric and family, and creates these if they are new. */
 function add(
   families: Map<string, Family>,
   types: ReadonlyMap<string, MetricType>,

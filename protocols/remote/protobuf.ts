@@ -1,6 +1,6 @@
 // Reads and writes protobuf field by field, without generated code and without an object per message.
-// Every read is checked against the end of the message; problems throw PromhiveError DECODE with the offset. Groups are
-// rejected. There is no recursion, so deeply nested messages do no harm.
+// Every read is checked against the end of the message; problems throw PromhiveError DECODE with the offset. Protobuf's
+// deprecated groups are rejected. There is no recursion, so deeply nested messages do no harm.
 // This code is for paths that handle samples; all others use protocols/proto-file.ts.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { ByteWriter } from '../../src/core/base/bytes.ts'
@@ -63,6 +63,7 @@ export class ProtoReader {
 
   /** Reads a signed 64-bit varint as a number: exact up to 2^53, rounded beyond. */
   int64(): number {
+    // The loop is unrolled for up to six bytes. `low` takes the first 28 bits, so that shifts stay within 32 bits.
     const bytes = this.bytes
     let at = this.at
     let byte = bytes[at++]!
@@ -153,6 +154,7 @@ export class ProtoReader {
 
   /** Skips the value of an unknown field. */
   skip(tag: number): void {
+    // The wire types: 0 a varint, 1 eight bytes, 2 a length and its bytes, 5 four bytes
     switch (tag & 7) {
       case 0:
         this.int64()
@@ -188,6 +190,7 @@ export class ProtoReader {
   problem(what: string, back: number): PromhiveError {
     return new PromhiveError('DECODE', `proto: ${what} at offset ${Math.max(0, this.at - back)}`, { offset: this.at })
   }
+  /** The error for a message that ends within a field. */
   short(): PromhiveError {
     return new PromhiveError('DECODE', `proto: unexpected end of message at offset ${Math.min(this.at, this.end)}`, {
       offset: this.at,

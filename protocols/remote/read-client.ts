@@ -1,5 +1,8 @@
 // The client side of remote read: encodes a ReadRequest and decodes a ReadResponse with samples. read.ts describes the
-// formats.
+// formats. The readers compare protobuf tags, which are the field number * 8 + the wire type. `reader.span()` reads the
+// length of a nested message, and returns its end.
+//
+//   ReadResponse  1 results* { 1 timeseries* { 1 labels*   2 samples* { 1 value   2 time }   4 histograms* } }
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { labelsFrom } from '../../src/core/model/labels.ts'
 import type { MatchKind } from '../../src/core/model/matcher.ts'
@@ -51,6 +54,7 @@ export function encodeReadRequest(queries: readonly AskedQuery[]): Uint8Array {
   const messages = queries.map((query) => ({
     ...query,
     matchers: query.matchers.map(({ kind, name, value }) => ({ type: kinds[kind], name, value })),
+    // The query has the fields of Hints too, and the encoder takes only those
     hints: query,
   }))
   return encodeSnappy(

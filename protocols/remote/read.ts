@@ -5,6 +5,8 @@
 //   LabelMatcher  1 type (0 =, 1 !=, 2 =~, 3 !~)   2 name   3 value        ReadHints  2 function   7 range
 //   ReadResponse  1 results*      QueryResult  1 timeseries* (as in remote write)
 //
+// These are protobuf field numbers. The readers compare tags, which are the field number * 8 + the wire type.
+// `reader.span()` reads the length of a nested message, and returns its end.
 // Source: prometheus prompb/remote.proto, types.proto.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Histogram, Span } from '../../src/core/model/histogram.ts'
@@ -186,7 +188,10 @@ function putValue(w: ProtoWriter, field: number, value: number): void {
   w.u32(staleHigh)
 }
 
-/** Writes prometheus.Histogram, which has the same fields in io.prometheus.write.v2. */
+/**
+ * Writes prometheus.Histogram, which has the same fields in io.prometheus.write.v2. The tags 8 and 48 are those of the
+ * integer count and zero count. They are written by hand, because `w.int64` would omit a count of 0.
+ */
 export function putHistogram(w: ProtoWriter, h: Histogram, timeMs: number): void {
   if (h.isFloat) w.doubleAlways(2, h.count)
   else {
@@ -208,6 +213,7 @@ export function putHistogram(w: ProtoWriter, h: Histogram, timeMs: number): void
   w.packedDoubles(16, h.customBounds ?? [])
 }
 
+/** Writes the positive or the negative buckets: spans in `field`, deltas in the next one, or floats in the third. */
 function putSide(w: ProtoWriter, field: number, spans: readonly Span[], buckets: Float64Array, isFloat: boolean): void {
   for (const { offset, length } of spans) {
     w.message(field, () => {

@@ -1,5 +1,5 @@
 // Finds the storage handle of a series by the raw bytes of its labels, as the sender wrote them: a log-structured cache
-// in typed arrays.
+// in typed arrays. A handle is the number by which the storage knows a series.
 //
 //   table    Int32Array, open addressing: entry + 1, or 0
 //   entries  columns: position of the record, hash, partition, handle, time of last use, the entry that was used next
@@ -14,6 +14,7 @@ import { growTo } from '../../src/core/base/grow-column.ts'
 
 const segmentBytes = 1 << 20
 const headerBytes = 8
+/** The offset of a free entry. */
 const none = 0xffffffff
 
 export type SeriesCacheOptions = Readonly<{
@@ -47,19 +48,24 @@ export class SeriesCache {
   readonly #segmentsMax: number
   #table = new Int32Array(1024)
   #mask = 1023
+  /** Where each entry's record is: the index of its segment in the upper 12 bits, the position in the lower 20. */
   #offsets = new Uint32Array(256).fill(none)
   #hashes = new Uint32Array(256)
   #partitions = new Float64Array(256)
   #handles: Uint32Array<ArrayBuffer> | Float64Array<ArrayBuffer>
+  /** The time of each entry's last use, in seconds. */
   #used = new Uint32Array(256)
   /** For each entry, the entry that was used after it, or −1. For a free entry, the next one in the free list. */
   #successors = new Int32Array(256)
+  /** The entries from this one on have never been used. */
   #entryEnd = 0
   /** The head of the list of free entries; −1 if it is empty. */
   #free = -1
   #count = 0
   #segments: (Segment | null)[] = []
+  /** The index of the segment that is swept next. */
   #oldest = 0
+  /** The index of the segment that takes new records; −1 if there is none. */
   #current = -1
   /** The entry that was found or added last; −1 if there is none. */
   #last = -1
@@ -236,6 +242,7 @@ export class SeriesCache {
     this.#last = -1
   }
 
+  /** Notes that this entry was used after the last one, for `guess`. */
   #follow(entry: number): void {
     if (this.#last >= 0) this.#successors[this.#last] = entry
     this.#last = entry
@@ -263,7 +270,7 @@ export class SeriesCache {
   }
 
   /**
-   * Sweeps one segment other than the current one.
+   * Sweeps one segment other than the current one, which only `all` takes, and only if there is no other.
    * `all`: removes all its entries; else only idle ones, and moves the rest to the current segment if few remain.
    */
   #collect(which: 'all' | 'idle'): void {
@@ -303,6 +310,7 @@ export class SeriesCache {
     return this.#segments.length < this.#segmentsMax || this.#segments.includes(null)
   }
 
+  /** Visits the records of a segment that still belong to an entry. */
   #walk(index: number, segment: Segment, visit: (entry: number, at: number, length: number) => void): void {
     for (let at = 0; at < segment.end;) {
       const entry = segment.view.getUint32(at, true)

@@ -18,7 +18,9 @@ export class LabelRanges {
   readonly nameEnd = new Int32Array(limits.labelsPerSeriesMax)
   readonly valueStart = new Int32Array(limits.labelsPerSeriesMax)
   readonly valueEnd = new Int32Array(limits.labelsPerSeriesMax)
+  /** The indexes of the labels, sorted by name. */
   readonly #order = new Int32Array(limits.labelsPerSeriesMax)
+  /** Whether the series had more labels than the limit. The further ones are not stored. */
   overflow = false
   clear(): void {
     this.length = 0
@@ -134,6 +136,7 @@ export function usualLabels(bytes: Uint8Array, start: number, end: number, into:
     if (!isUsual || next > end || nameLength === 0 || valueLength === 0) return false
     if (compareBytes(bytes, lastName, lastName + lastLength, bytes, name, name + nameLength) >= 0) return false
     isNamed ||= isMetricName(bytes, name, name + nameLength)
+    // Copies the name and the value, each with the length byte before it
     for (let from = name - 1; from < value - 2; from++) all |= out[to++] = bytes[from]!
     for (let from = value - 1; from < next; from++) all |= out[to++] = bytes[from]!
     all |= bytes[at + 1]!

@@ -64,6 +64,7 @@ export function decodeSnappy(block: Uint8Array, body: number, length: number, ou
   const wideSource = end - decodeSlackBytes // eight bytes may be read up to here …
   const wideTarget = out.length - decodeSlackBytes // … and written up to here
   const cursor = { read: 0, written: 0 }
+  // In this file, `s` is the offset in the source, and `d` the offset in the destination
   let s = body
   let d = 0
   while (s < end) {
@@ -194,6 +195,7 @@ function corrupt(why: string): PromhiveError {
 
 const fragmentBytes = 65_536
 const tableBits = 14
+/** By the hash of four bytes: where they last occurred in the current fragment. */
 const table = new Uint16Array(1 << tableBits)
 
 /**

@@ -19,6 +19,7 @@ export function splitRequest(body: Uint8Array, version: string): readonly [Uint8
   while (reader.at < reader.end) {
     const from = reader.at
     const tag = reader.tag()
+    // All fields of a request have a length
     const length = reader.uint32()
     reader.at += length
     ;(tag === seriesTagOf(version) ? series : others).push([from, reader.at])

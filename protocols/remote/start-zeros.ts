@@ -1,5 +1,5 @@
 // Adds zeros at the start times of series (--enable-feature=created-timestamp-zero-ingestion),
-// so that queries count a counter's first value as an increase.
+// so that queries count a counter's first value as an increase. A handle is the storage's number for a series.
 import type { Appender, AppendResult, HistogramSample } from '../../src/core/model/appender.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { origin } from '../../src/core/model/senders/sample-origin.ts'
@@ -11,7 +11,7 @@ export class StartZeros {
    * They are appended first and separately, because it is normal that the storage rejects them.
    */
   readonly #first = { handles: [] as number[], times: [] as number[], histograms: [] as HistogramSample[] }
-  /** The number of other zeros. Each is written directly before its sample. */
+  /** The numbers of other zeros, for floats and for histograms. Each is written directly before its sample. */
   between = 0
   histogramsBetween = 0
   /** The time of each series' newest sample in the request. */
@@ -73,7 +73,7 @@ export class StartZeros {
   async append(appender: Appender, columns: WriteColumns): Promise<AppendResult | null> {
     const { handles, times, histograms } = this.#first
     const { length } = handles
-    // Both appends are started before either is awaited
+    // Both appends are started before either is awaited. The batch's `timeMs` is unused, because it has `times`.
     const zeros =
       length + histograms.length === 0
         ? null

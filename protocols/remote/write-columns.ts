@@ -3,18 +3,22 @@ import type { ExemplarSample, HistogramSample, SampleBatch } from '../../src/cor
 import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
 import { isStale } from '../../src/core/model/staleness.ts'
 
-/** A batch that is being filled. The columns are reused for every request. Sample i belongs to handles[i]. */
+/**
+ * A batch of received samples that is being filled. The columns are reused for every request. Sample i belongs to
+ * handles[i], the storage's number for its series.
+ */
 export class WriteColumns {
   length = 0
   handles: Uint32Array
   values: Float64Array
   times: Float64Array
+  /** The kind of sender, such as a tenant, which affects how late the storage accepts the samples. */
   origin: Origin = origin.plain
   /** Start times of samples, 0 if unknown; null if no sample has one. */
   startTimes: Float64Array | null = null
   histograms: HistogramSample[] = []
   exemplars: ExemplarSample[] = []
-  /** See `SampleBatch.zeros`. */
+  /** By handle: the times of the zeros that were added at start times. Their refusal is not reported. */
   zeros: SampleBatch['zeros']
   #areEndedTaken = false
 
@@ -83,7 +87,7 @@ export class WriteColumns {
     const capacity = this.handles.length * 2
     const handles = new Uint32Array(capacity)
     handles.set(this.handles)
-    // copies bits: see src/core/model/staleness.ts
+    // Values are copied as bits, because a staleness marker is a NaN whose exact bits must be preserved
     const values = new Float64Array(capacity)
     new Uint32Array(values.buffer).set(new Uint32Array(this.values.buffer))
     const times = new Float64Array(capacity)
@@ -94,6 +98,7 @@ export class WriteColumns {
     if (this.startTimes !== null) this.startTimes = growTo(this.startTimes, capacity)
   }
   batch(): SampleBatch {
+    // `timeMs` is unused, because each sample has its own time
     const batch: SampleBatch = {
       length: this.length,
       handles: this.handles,

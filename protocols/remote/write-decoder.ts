@@ -1,4 +1,7 @@
 // The result of decoding a remote-write message, and the code that the decoders for its versions share.
+//
+// To open a series is to get its handle, the storage's number for it, which stays valid until it is released. The cache
+// finds handles by a key: the bytes that describe the series in a message. A scope restricts a request to a tenant.
 import type { Appender, AppendResult, SeriesHandle } from '../../src/core/model/appender.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { copyToSchema } from '../../src/core/model/histogram-arithmetic.ts'
@@ -24,7 +27,7 @@ const problemsMax = 20
 /** The number of scopes whose cache partitions are remembered. Series of forgotten ones are opened again. */
 const partitionsMax = 10_000
 
-/** A sweep reads the whole cache, so series with a staleness marker only trigger one above this fraction of it. */
+/** A sweep reads the whole cache. So ended series start one only when they are more than this fraction of it. */
 const endedPartMax = 1 / 64
 
 const lenient = new TextDecoder()
@@ -56,6 +59,7 @@ export abstract class WriteDecoder {
   protected readonly reader = new ProtoReader()
   protected readonly ranges = new LabelRanges()
   protected readonly canonical = new ByteWriter(1024)
+  /** Samples after this time are too far in the future. */
   protected timeMaxMs = 0
   /** Handles that the cache does not keep. They are released after the batch is appended. */
   #loose: SeriesHandle[] = []
@@ -101,6 +105,7 @@ export abstract class WriteDecoder {
     this.message()
   }
 
+  /** Prepares for a message: forgets the previous one, and releases the series that are no longer needed. */
   protected begin(bytes: Uint8Array, view: DataView, end: number, nowMs: number, start: number): void {
     this.columns.takeEnded(this.#ended)
     this.columns.clear()
@@ -175,8 +180,8 @@ export abstract class WriteDecoder {
   }
 
   /**
-   * Opens a series that is not in the cache, and stores its handle under bytes[start, end). Returns −1 if the labels
-   * are invalid.
+   * Opens a series that is not in the cache, and stores its handle under key[start, end). Its labels are the parts of
+   * `bytes` that `this.ranges` lists. Returns −1 if they are invalid.
    */
   protected open(bytes: Uint8Array, key: Uint8Array, keyView: DataView, start: number, end: number): number {
     this.canonical.length = 0
@@ -189,7 +194,10 @@ export abstract class WriteDecoder {
     return this.openBytes(this.canonical.written(), key, keyView, start, end)
   }
 
-  /** Like `open`, for canonical label bytes that are known to be valid. All series of all protocols are opened here. */
+  /**
+   * Like `open`, for canonical label bytes that are known to be valid. All series of all protocols are opened here.
+   * @param isSporadic the series has no samples while its sender is idle, so a pause does not mean that it has ended.
+   */
   protected openBytes(
     labels: Uint8Array,
     key: Uint8Array,
@@ -244,7 +252,10 @@ export abstract class WriteDecoder {
     if (this.problemCount++ < problemsMax) this.problems.push(problem)
   }
 
-  /** Checks a histogram and adds it to its series. Returns false if it is invalid. */
+  /**
+   * Checks a histogram and adds it to its series. Returns false if it is invalid.
+   * @param series returns the end of an error message, which names the series.
+   */
   protected addHistogram(
     handle: number,
     histogram: Histogram,

@@ -36,6 +36,7 @@ export function encodeWriteV1(series: readonly SentSeries[], metadata: readonly 
 
 /** io.prometheus.write.v2.Request. */
 export function encodeWriteV2(series: readonly SentSeries[], metadata: readonly SentMetadata[]): Uint8Array {
+  // The request has a table of all texts, whose first one must be empty. `ref` returns the index of a text.
   const symbols = new Map<string, number>([['', 0]])
   const ref = (text: string): number => {
     let at = symbols.get(text)

@@ -1,6 +1,10 @@
 // Builds remote-write requests for a sender: samples are added one by one, each with the labels of its series, which
 // were encoded once, when the series appeared. Nothing is allocated per sample. write-encode.ts does the same for a few
 // samples at a time.
+//
+// Hot paths write protobuf tags (field number * 8 + wire type) as bytes. In a request: 10 a series of version 1, 34 a
+// symbol and 42 a series of version 2. In a series: 10 its labels, 0x12 a sample. In a sample: 9 the value, 16 the
+// time, 24 the start time.
 import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { hashBytes } from '../../src/core/model/label-bytes.ts'
@@ -49,6 +53,7 @@ export interface WriteRequestBuilder {
    */
   finish(): SentRequest
 }
+/** `bytes` is the size before compression. */
 export type SentRequest = Readonly<{ body: Uint8Array; bytes: number; described: Uint32Array }>
 
 const nothingDescribed = new Uint32Array(16)
@@ -129,6 +134,7 @@ export class WriteRequestV1 implements WriteRequestBuilder {
     const into = out.bytes
     let to = out.length
     into[to++] = 10
+    // Besides its time, a sample takes 12 bytes: its tag and length, the value with its tag, and the tag of the time
     let length = end - start + 12 + time.length
     while (length >= 0x80) {
       into[to++] = (length & 0x7f) | 0x80
@@ -244,8 +250,9 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   readonly #metadata = new ProtoWriter(1 << 10)
   /** The counts that `finish` returns as `described`. */
   readonly #counts = new Uint32Array(16)
-  /** Pairs of type and unit from labels, as symbols; and the position in #metadata for each name with such a pair. */
+  /** Pairs of type and unit from labels, as symbols. */
   readonly #labelPairs: number[] = []
+  /** The position in #metadata for each name with such a pair, by name + the pair's index × 2^32. */
   readonly #ofLabels = new Map<number, number>()
   /** Field 4 of the request: all texts so far. The first one is empty. */
   readonly #symbols = new ByteWriter(1 << 14)
@@ -257,9 +264,11 @@ export class WriteRequestV2 implements WriteRequestBuilder {
    * For every symbol that is a metric's name: the position of its metadata in #metadata, + 1; 0 before the first use.
    */
   #described = new Uint32Array(1 << 10)
+  /** The number of symbols. */
   #count = 0
   /** A hash table with open addressing: symbol + 1. */
   #table = new Uint32Array(1 << 12)
+  /** The symbols of the current series: names and values in turn. */
   #refs = new Uint32Array(64)
 
   constructor(metadataOf: (name: string) => Partial<Metadata> | null = () => null, readsLabels = false) {
@@ -299,6 +308,7 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     return labels
   }
 
+  /** The symbol of the text in bytes[start, end). Adds it to the request's table if it is new. */
   #symbol(bytes: Uint8Array, start: number, end: number): number {
     const hash = hashBytes(bytes, start, end)
     const length = end - start
@@ -341,6 +351,7 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     this.#described = larger(this.#described)
     this.#table = new Uint32Array(size * 4)
     const mask = this.#table.length - 1
+    // The newest symbol is left out, because the caller is about to insert it
     for (let symbol = 0; symbol < this.#count - 1; symbol++) {
       let slot = this.#hashes[symbol]! & mask
       while (this.#table[slot] !== 0) slot = (slot + 1) & mask
@@ -428,6 +439,7 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     const unit = unitText === 0 ? symbolOf(known?.unit ?? '') : unitText
     const out = this.#metadata
     const at = out.length
+    // Room for the length, which is set below
     out.u8(0)
     out.u8((type === 'unknown' ? 0 : 1) + (unit === 0 ? 0 : 2) + (help === 0 ? 0 : 4))
     out.message(5, () => {

@@ -8,6 +8,9 @@
 // first and contiguous, then samples. A known series then takes one memory comparison, and a few loads per sample.
 // All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill
 // the same columns.
+//
+// The code compares tags, which are the field number * 8 + the wire type. `reader.span()` reads the length of a field,
+// and returns its end. A handle is the storage's number for a series; −1 means that its labels are invalid.
 import { viewOf } from '../../src/core/base/byte-ranges.ts'
 import { exemplarFits } from '../../src/core/model/appender.ts'
 import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
@@ -73,6 +76,7 @@ export class WriteV1Decoder extends WriteDecoder {
     const start = reader.at
     const cache = this.cache
     let handle = -1
+    // First try the series that came next in the sender's last request. The guess is wrong if further labels follow.
     let entry = cache.guess(reader.view, start, end)
     if (entry >= 0) {
       const stop = start + cache.lengthOf(entry)
@@ -142,6 +146,7 @@ export class WriteV1Decoder extends WriteDecoder {
         const read = readHistogram(reader, reader.span())
         this.addHistogram(handle, read.histogram, read.timeMs, read.startTimeMs, noSeries)
       } else if (tag === labelsTag) {
+        // A label after the samples: take back what was added, and start again
         columns.length = first
         columns.exemplars.length = exemplarsBefore
         columns.histograms.length = histogramsBefore
@@ -153,6 +158,7 @@ export class WriteV1Decoder extends WriteDecoder {
         reader.skip(unknown)
       }
     }
+    // The samples of a series with invalid labels are taken back
     if (handle < 0) {
       columns.length = first
       columns.exemplars.length = exemplarsBefore
@@ -180,6 +186,7 @@ export class WriteV1Decoder extends WriteDecoder {
     ) {
       const low = view.getInt32(at + 12, true)
       const high = view.getUint16(at + 16, true)
+      // A varint has six bytes if exactly the first five have their top bit set. The other bits are then joined.
       if ((low & 0x80808080) !== (0x80808080 | 0) || (high & 0x8080) !== 0x80) break
       const lowBits = (low & 0x7f) | ((low >>> 1) & 0x3f80) | ((low >>> 2) & 0x1fc000) | ((low >>> 3) & 0xfe00000)
       const time = lowBits + ((high & 0x7f) | ((high >>> 1) & 0x3f80)) * 0x10000000
@@ -192,6 +199,7 @@ export class WriteV1Decoder extends WriteDecoder {
     reader.at = at
   }
 
+  /** Skips an unknown field of a sample. */
   #sampleField(): void {
     const tag = this.reader.tag()
     if (tag >>> 3 <= 2) throw this.reader.wrongType(tag)
@@ -223,6 +231,7 @@ export class WriteV1Decoder extends WriteDecoder {
     if (this.#gathered.length < size) this.#gathered = new Uint8Array(size * 2)
     const gathered = this.#gathered
     let to = 0
+    // The first pass copies the labels, and the second one all other fields
     for (const wanted of [true, false]) {
       reader.at = start
       while (reader.at < end) {
@@ -255,6 +264,7 @@ export class WriteV1Decoder extends WriteDecoder {
     return this.ranges.print(key)
   }
 
+  /** Notes in `this.ranges` where the names and values of the labels in [start, end) are. */
   #labels(start: number, end: number): void {
     const reader = this.reader
     const outer = reader.end
@@ -329,6 +339,7 @@ export class WriteV1Decoder extends WriteDecoder {
   }
 }
 
+/** For `addHistogram`: the error messages of version 1 do not name the series. */
 function noSeries(): string {
   return ''
 }

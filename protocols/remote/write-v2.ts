@@ -7,7 +7,10 @@
 //
 // Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers
 // differ from request to request, so the key of a series consists of the texts that its references stand for, each
-// preceded by its length.
+// preceded by its length. The cache maps that key to the series' handle, the storage's number for it.
+//
+// The code compares tags, which are the field number * 8 + the wire type. `reader.span()` reads the length of a field,
+// and returns its end.
 import { ByteReader, ByteWriter } from '../../src/core/base/bytes.ts'
 import { exemplarFits, type Appender } from '../../src/core/model/appender.ts'
 import { labelsFrom, metricNameLabel } from '../../src/core/model/labels.ts'
@@ -37,11 +40,13 @@ const seriesSuffixes: Partial<Record<MetricType, RegExp>> = {
 export class WriteV2Decoder extends WriteDecoder {
   readonly zeros = new StartZeros()
   readonly #options: WriteV2Options
+  /** Where the text of each symbol is in the message. `#symbols` is their number. */
   #symbolStart = new Uint32Array(1024)
   #symbolEnd = new Uint32Array(1024)
   #symbols = 0
   /** The symbol `__name__` of this message; −1 until it is found. */
   #nameSymbol = -1
+  /** The symbols of the current series' labels: names and values in turn. */
   #refs = new Uint32Array(256)
   #refCount = 0
   readonly #key = new ByteWriter(4096)
@@ -156,6 +161,7 @@ export class WriteV2Decoder extends WriteDecoder {
     }
   }
 
+  /** Records the metadata of the series' family, unless that was done recently. `help` and `unit` are symbols. */
   #metadata(typeNumber: number, help: number, unit: number, isNative: boolean): void {
     const refs = this.#refs
     let at = 0
@@ -166,6 +172,7 @@ export class WriteV2Decoder extends WriteDecoder {
     if (!this.wantsMetadata(this.#symbolStart[name]!, this.#symbolEnd[name]!)) return
     const type = metricTypes[typeNumber] ?? 'unknown'
     const text = (symbol: number): string => this.textAt(this.#symbolStart[symbol]!, this.#symbolEnd[symbol]!)
+    // Replacing '' changes nothing: the name of a native histogram has no suffix
     const family = text(name).replace(isNative ? '' : (seriesSuffixes[type] ?? ''), '')
     this.addMetadata(family, { type, help: text(help), unit: text(unit) })
   }
@@ -245,6 +252,7 @@ export class WriteV2Decoder extends WriteDecoder {
     if (packed && reader.at !== stop) throw reader.short()
   }
 
+  /** Returns the problem with `#refs`; '' if they are valid. */
   #checkRefs(what: string): string {
     if (this.#refCount % 2 !== 0) return `invalid ${what} length ${this.#refCount}`
     for (let i = 0; i < this.#refCount; i += 2) {

@@ -1,5 +1,5 @@
 // The type, help and unit of the metrics that arrive by remote write and OTLP. Senders repeat them, so they are kept
-// only in memory.
+// only in memory. A scope is the matchers that restrict a request to a tenant; null for an unrestricted request.
 import { limits } from '../../src/core/base/limits.ts'
 import { hashRange } from '../../src/core/model/label-bytes.ts'
 import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
@@ -35,6 +35,7 @@ export class WrittenMetadata {
     if (tenant === undefined) {
       // The labels of a scope with a regex matcher contain the pattern itself. That equals no tenant's name, so no
       // single tenant sees metadata that was written for several tenants.
+      // The matchers are reversed so that, of two for the same label, the first one wins.
       const labels = labelsFrom(new Map(scope?.matchers.toReversed().map(({ name, value }) => [name, value])))
       this.#tenants.set(key, (tenant = { labels, entries: new Map(), bytes: 0 }))
     }
@@ -100,8 +101,10 @@ export class RecentMetrics {
   /**
    * Notes the name in view[start, end), and returns whether it is new. The seed changes, so a collision lasts only a
    * minute.
+   * @param partition a number for the sender's tenant, so that each tenant's names count separately.
    */
   add(partition: number, view: DataView, start: number, end: number): boolean {
+    // The name is new if the set grows. The shift makes the hash a small integer, which V8 need not allocate.
     const { size } = this.#hashes
     return (
       this.#hashes.add(hashRange(view, start, end, Math.imul(partition, 0x9e3779b1) ^ this.#minute) >> 1).size > size

@@ -46,6 +46,7 @@ function describeFile(file: ProtoFile) {
 
 function describeMessage(file: ProtoFile, message: string) {
   const fields = Object.entries(file.messages[message]!)
+  // A field is [number, type, group], where `group` is `repeated`, the name of its oneof, or missing
   const oneofs = [
     ...new Set(fields.flatMap(([, [, , group]]) => (group === undefined || group === 'repeated' ? [] : [group]))),
   ]

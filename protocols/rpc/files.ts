@@ -70,7 +70,10 @@ const statusFile: ProtoFile = {
   },
 }
 
-/** @param values the names of states, which differ between the descriptor and the JSON of Prometheus' Alertmanager. */
+/**
+ * @param values the names of the states. Prometheus' Alertmanager uses one set of names in its JSON responses, and
+ * another in the descriptor that reflection sends, so this file exists in both forms.
+ */
 const healthFileOf = (values: readonly string[]): ProtoFile => ({
   name: 'grpc/health/v1/health.proto',
   package: 'grpc.health.v1',

@@ -2,6 +2,9 @@
 //
 // A running server keeps the previous file if the new one is invalid. So deleting something to revoke access must never
 // make the file invalid: a grant may name a token that no longer exists, and its lists may be empty.
+//
+// A grant gives rights (`may`) to some callers. Its `scope` restricts them to some tenants: the values of the label
+// `scope_label`. Texts such as 'access.Proxy' and '[]string' are the names of types in error messages.
 import { rights, type Right } from '../../protocols/http/caller.ts'
 import { isLegacyLabelName, quote } from '../core/model/labels.ts'
 import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../core/schema/schema.ts'
@@ -101,7 +104,8 @@ export function parseAccessConfig(source: string, path: string, replicaLabels: r
     tokens: new Map(value.tokens.map((one) => [one.sha256.toLowerCase(), one.name])),
     grants: value.grants.map((one) => {
       const { may, scope, ...callers } = one
-      // A scope whose last tenant was deleted grants nothing, not everything.
+      // Only a grant without the key `scope` gets null, which means all tenants. So a scope whose last tenant was
+      // deleted grants nothing, not everything.
       return { ...callers, rights: may as readonly Right[], tenants: reader.hasKey(one, 'scope') ? scope : null }
     }),
   })

@@ -1,4 +1,5 @@
-// The `alerting` section. Source: prometheus config.AlertingConfig.
+// The `alerting` section. Source: prometheus config.AlertingConfig. Names such as 'config.plain' are its Go types,
+// which appear in error messages. `alwaysPrinted` keys are in /api/v1/status/config even if they are not set.
 import type { AlertingOptions, AlertmanagerOptions } from '../alerting/notifier/options.ts'
 import type { DiscoveryConfig } from '../ingest/discovery/open.ts'
 import type { Labels } from '../core/model/labels.ts'
@@ -56,6 +57,7 @@ export type AlertingValue = ValueOf<typeof alertingConfig>
 /** The discovery sections of one alertmanager entry; `key` is the key of its options. */
 export type AlertmanagerDiscovery = Readonly<{ key: string; discovery: readonly DiscoveryConfig[] }>
 
+/** Converts the section to the notifier's options. Problems in relabelling rules are reported to `reader`. */
 export function finishAlerting(
   value: AlertingValue,
   externalLabels: Labels,

@@ -26,6 +26,7 @@ export function readText(
   try {
     return decodeText(readFile(path))
   } catch (thrown) {
+    // An error about the encoding has a position. 0 means that there is none, and the path '' means the whole file.
     const { line = 0, column = 0 } = (thrown instanceof PromhiveError ? thrown.detail : {}) as {
       line?: number
       column?: number

@@ -80,7 +80,7 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
     const negated = !byName.has(written) && written.startsWith('no-') && byName.get(written.slice(3))?.kind === 'bool'
     const spec = byName.get(negated ? written.slice(3) : written)
     if (spec === undefined) {
-      // An embedded part has the flags of its own program, with a prefix
+      // The embedded Alertmanager and Pushgateway have their programs' flags with a prefix, so suggest that first
       const prefixed = [`alertmanager.${written}`, `pushgateway.${written}`].find((name) => byName.has(name))
       const near = prefixed ?? nearestName(written, byName.keys())
       return fail(`unknown long flag '--${written}'${near === null ? '' : `, did you mean '--${near}'?`}`)

@@ -33,7 +33,7 @@ export function flagTable<T extends Table>(table: T): readonly Named<T>[] {
   return Object.entries(table).map(([name, flag]) => ({ name, ...flag })) as unknown as readonly Named<T>[]
 }
 
-/** Flags that are only allowed in this mode. */
+/** Flags that are only allowed in this mode: `agent` with --agent, and `server` without it. */
 export function onlyIn<M extends 'server' | 'agent', T extends Table>(
   mode: M,
   table: T,

@@ -180,6 +180,7 @@ function expandVariables(
   options: { env: (name: string) => string | undefined; warn: (message: string) => void },
 ): string {
   const lookUp = (name: string): string => {
+    // `$$` is an escaped dollar sign
     if (name === '$') return '$'
     const found = options.env(name) ?? ''
     if (found === '') options.warn(`Empty environment variable name=${name}`)

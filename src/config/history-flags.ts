@@ -1,4 +1,6 @@
 // Flags of `promhive serve` for long-term storage in a bucket. Only the first one is required.
+// A flag is declared as `kind(default or options, help)`; the first argument is optional, and `initial` is the default.
+// `onlyIn('server', …)` refuses the flags with --agent.
 import { bool, choice, duration, int, onlyIn, size, text, texts } from './flag-table.ts'
 
 export const historyFlagTable = onlyIn('server', {

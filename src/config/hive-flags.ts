@@ -1,4 +1,6 @@
 // Flags of `promhive serve` for members of a hive. A member needs either --cluster.secret-file or --cluster.nats.
+// A flag is declared as `kind(default or options, help)`; the first argument is optional, and `initial` is the default.
+// `onlyIn('server', …)` refuses the flags with --agent.
 import { bool, int, onlyIn, size, text } from './flag-table.ts'
 
 export const hiveFlagTable = onlyIn('server', {

@@ -1,4 +1,5 @@
 // Names of the files and directories that `promhive init` and `promhive add` create, and a server in a hive also uses.
+// `init` installs the service, and `add` writes a file for each target that it adds.
 
 export const serviceDirectory = '/etc/promhive'
 export const serviceSecretFile = `${serviceDirectory}/cluster.secret`
@@ -12,5 +13,5 @@ export const targetDirectories = { machines: 'targets/machines', sites: 'targets
 export const sharedMarker = '.shared'
 /** A file beside `sharedMarker` with the node's former names, one on each line. Older target files still use them. */
 export const formerNamesMarker = '.former-names'
-/** In a shared directory, `promhive remove` appends this to the name of a file. */
+/** In a shared directory, `promhive remove` appends this to a file's name, so that other nodes learn of it. */
 export const removedSuffix = '.removed'

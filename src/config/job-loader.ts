@@ -32,6 +32,7 @@ type FileKind = 'main' | 'included'
 const keyOf = (file: string, digest: string): string => `${digest}${file}`
 
 export class JobLoader {
+  /** The jobs of this load, for the next one. `#before` has those of the previous load. */
   readonly byText = new Map<string, LoadedJob>()
   /** Whether `parse` has skipped a known job. If so, the line numbers of problems are wrong. */
   hasReused = false
@@ -50,6 +51,7 @@ export class JobLoader {
       this.hasReused ||= isKnown
       return isKnown
     }
+    // 2: Prometheus reads this file with Go's yaml.v2. `has` is asked about each item of `scrape_configs`.
     return parseYamlSteps(text, file, 2, { key: 'scrape_configs', has })
   }
 
@@ -58,6 +60,8 @@ export class JobLoader {
    * @param written the new jobs, read from the tree that `parse` returned.
    */
   *finish(written: readonly ScrapeValue[], global: GlobalDefaults, reader: Reader, kind: FileKind): Steps<LoadedJob[]> {
+    // There is a digest for each job of the file, also for skipped ones. So each job is either known by its key, or is
+    // the next one of `written`. The loop ends when there is neither.
     const keys = reader.tree.itemDigests.map((digest) => keyOf(reader.file, digest))
     const parsed = written.values()
     const jobs: LoadedJob[] = []
@@ -74,6 +78,7 @@ export class JobLoader {
     }
   }
 
+  /** Reports a job name that was used before. `written` gives the position, and is `{}` for a reused job. */
   #checkName(name: string, written: object, reader: Reader, kind: FileKind): void {
     const first = this.#files.get(name)
     if (first !== undefined && name !== '') {

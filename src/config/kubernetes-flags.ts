@@ -1,5 +1,7 @@
 // Flags of `promhive serve` for objects that are read from a Kubernetes API server, besides discovery: resources of
 // prometheus-operator, and dashboards.
+// A flag is declared as `kind(default or options, help)`; the first argument is optional, and `initial` is the default.
+// `words` are separated by commas. `onlyIn('server', …)` refuses the flags with --agent.
 import { bool, onlyIn, text, words } from './flag-table.ts'
 
 export const kubernetesFlagTable = onlyIn('server', {

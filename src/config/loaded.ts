@@ -23,6 +23,6 @@ export type Loaded = Readonly<{
    * applied.
    */
   checksums: ReadonlyMap<string, number>
-  /** Equal on all nodes with this configuration, whatever directory it is in (see `sharedChecksumOf`). */
+  /** One checksum of the whole configuration. It is equal on all nodes that have it, whatever directory it is in. */
   sharedChecksum: number
 }>

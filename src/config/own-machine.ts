@@ -14,7 +14,7 @@ import type { TargetGroup } from '../core/model/target-group.ts'
  */
 export const jobsOfEveryNode: readonly string[] = ['promhive', 'alertmanager', 'node']
 
-/** The machine in the label `instance` of a group with one loopback target. */
+/** The machine in the label `instance` of a group with one loopback target; undefined for any other group. */
 function machineOf({ targets, labels }: TargetGroup): string | undefined {
   if (targets.length !== 1 || !isLoopbackUrl(`http://${labelValue(targets[0]!, '__address__')}`)) return undefined
   return /^(.+):\d+$/.exec(labelValue(labels, 'instance'))?.[1]

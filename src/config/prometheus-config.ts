@@ -75,7 +75,7 @@ export type PrometheusConfig = Readonly<{
   storage: StorageOptions
   tracing: TracingOptions | null
   otlp: OtlpOptions
-  /** The selectors of `blind_spots.exempt`. They match the labels of a blind spot, and its `kind`. */
+  /** The selectors of `blind_spots.exempt`. They match the labels and `kind` of expected gaps in monitoring. */
   blindSpotExemptions: readonly (readonly Matcher[])[]
   /** The configuration with defaults, and with secrets as `<secret>`, for /api/v1/status/config. */
   yaml: string
@@ -85,6 +85,7 @@ export type PrometheusConfig = Readonly<{
   files: readonly string[]
   /** Warnings for the log, about environment variables that are not set or not replaced. */
   warnings: readonly string[]
+  /** How the file uses environment variables, with the warnings about them. */
   variables: VariableUse
   /** Lets the next reload reuse the jobs whose text is unchanged. */
   knownJobs: KnownJobs
@@ -133,6 +134,7 @@ export function* loadConfigSteps(path: string, options: LoadOptions, before?: Kn
   return isFinal ? result : yield* parseConfigSteps(text, path, options, new JobLoader())
 }
 
+/** The names and values of the environment variables that the text uses, as a Secret, because they may be passwords. */
 function insertedValues(text: string, { expandsEnv, env }: LoadOptions): Secret {
   const names = expandsEnv === true ? [...new Set(variableNamesIn(text))] : []
   return new Secret(JSON.stringify(names.map((name) => [name, env(name)])))

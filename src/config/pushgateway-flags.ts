@@ -1,4 +1,5 @@
 // The flags of `promhive pushgateway`: Pushgateway's own, with its defaults. Source: pushgateway main.go.
+// A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts).
 import { regexProblem } from '../core/model/regex.ts'
 import { parseFlags, printFlag, type FlagValues } from './flag-parser.ts'
 import { printFlagHelp } from './help/flag-help.ts'
@@ -43,6 +44,7 @@ export const pushgatewayFlagTexts = (flags: PushgatewayFlags): Record<string, st
 export type PushgatewayFlags = FlagValues<typeof pushgatewayFlagTable>
 export type ParsedPushgatewayFlags =
   | Readonly<{ kind: 'flags'; flags: PushgatewayFlags }>
+  /** The output of --help or --version. */
   | Readonly<{ kind: 'text'; text: string }>
   | Readonly<{ kind: 'problem'; message: string }>
 

@@ -1,4 +1,5 @@
-// relabel_configs, wherever the configuration contains them. Source: prometheus model/relabel.
+// relabel_configs, wherever the configuration contains them. Source: prometheus model/relabel. Names such as
+// 'relabel.plain' are its Go types, which appear in error messages. `zero` is a schema's value for a missing key.
 import { isLegacyLabelName, quote } from '../core/model/labels.ts'
 import { isMetricType, metricTypeLabel } from '../core/model/metadata.ts'
 import { regexProblem } from '../core/model/regex.ts'
@@ -71,6 +72,7 @@ export function toRelabelRules(
 }
 
 function toRelabelRule(value: RelabelValue, scheme: NameValidation, reader: Reader): RelabelRule {
+  // A rule that could not be read completely has a problem already
   if (!reader.isBroken(value)) checkRule(value, scheme, (key, message) => reader.problemIn(value, key, message))
   return Object.freeze({
     sourceLabels: value.source_labels ?? [],
@@ -90,6 +92,7 @@ function checkRule(value: RelabelValue, scheme: NameValidation, report: Report):
   const isNameTemplate = (text: string): boolean =>
     scheme === 'legacy' ? text.length <= 256 && legacyTemplate.test(text) : isValidName(text)
   const invalidTarget = `${quote(target)} is invalid 'target_label' for ${action} action`
+  // Whether `modulus`, `separator` and `replacement` all have their defaults
   const otherDefaults =
     value.modulus === 0 && separator === defaultRelabelRule.separator && replacement === defaultRelabelRule.replacement
   if (action === '') return report('action', 'relabel action cannot be empty')

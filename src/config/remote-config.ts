@@ -1,4 +1,6 @@
 // `remote_write` and `remote_read`. Source: prometheus config.RemoteWriteConfig, storage/remote/azuread.
+// Names such as 'config.plain' are its Go types, which appear in error messages. The second argument of `field` is the
+// default, with durations in ms.
 import { quote } from '../core/model/labels.ts'
 import type { NameValidation } from '../ingest/relabel/rule.ts'
 import { sigv4Config, toSigV4Options } from '../core/schema/sigv4.ts'
@@ -24,6 +26,7 @@ import type { Reader, Report, ValueOf } from '../core/schema/schema.ts'
 
 /** Headers that remote write or the HTTP client itself sets. @see prometheus config reservedHeaders */
 const reserved = new Set(Array.from(reservedHeaders, (name) => name.toLowerCase()))
+// Only scrapes set this one
 reserved.delete('x-prometheus-scrape-timeout-seconds')
 
 /** `authorizationWhy` is the message about an Authorization header. */
@@ -215,6 +218,7 @@ const remoteWriteConfig = struct(
       }
       const isStateless = written.mode !== '' && written.mode !== 'none'
       if (isStateless) checkMode(written, report)
+      // A stateless mode always sends native histograms. `none` becomes '' and false becomes null, like missing keys.
       const value = {
         ...checkHttpClient(written, report),
         mode: isStateless ? written.mode : '',

@@ -1,6 +1,10 @@
 // Rule files: groups of recording and alerting rules. Source: prometheus model/rulefmt.
 // The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor
 // templates.
+//
+// Names such as 'rulefmt.Rule' are Prometheus' Go types, which appear in error messages. The YAML version 3 is Go's
+// yaml.v3, with which Prometheus reads these files. Generators (`Steps`) yield now and then, so that a reload does not
+// block the server.
 import { appendAll } from '../core/base/append-all.ts'
 import { crc32c } from '../core/base/crc32c.ts'
 import { finishSteps, type Steps } from '../core/base/steps.ts'
@@ -133,6 +137,7 @@ function readRuleFile(
   options: Pick<ConfigFiles, 'readFile'> & Pick<RuleChecks, 'nameValidation'>,
   problems: ConfigProblem[],
 ): Readonly<{ stamp: string; text: string }> | null {
+  // The callback keeps the bytes for the stamp, so that the file is read only once
   let bytes: Uint8Array | null = null
   const text = readText(file, { readFile: (path) => (bytes = options.readFile(path)) }, problems)
   if (text === null || bytes === null) return null
@@ -193,6 +198,7 @@ function* toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Re
   checkLabels(written.labels, checks, (where, message) => reader.problemIn(written, where, message))
   const rules: RuleOptions[] = []
   for (const [i, one] of written.rules.entries()) {
+    // A rule that could not be read completely has a problem already
     if (!reader.isBroken(one)) checkRule(one, written.name, i, checks, reader)
     rules.push(toRule(one, reader))
     yield

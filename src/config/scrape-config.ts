@@ -1,6 +1,8 @@
 // An entry of `scrape_configs`: its schema, the settings that it inherits from `global`, and the conversion to options
 // of a scrape job.
-// Source: prometheus config.ScrapeConfig.
+// Source: prometheus config.ScrapeConfig. Such names of its Go types also appear in error messages.
+// The second argument of `field` is the default. Without one, a missing key is read as 0, '' or null, and
+// `finishScrapeConfig` takes the value from `global`, if that has the setting.
 import type { DiscoveryConfig } from '../ingest/discovery/open.ts'
 import { quote } from '../core/model/labels.ts'
 import type { NameValidation } from '../ingest/relabel/rule.ts'
@@ -174,6 +176,7 @@ export function finishScrapeConfig(
     metricRelabelRules: toRelabelRules(value.metric_relabel_configs, validation, reader),
     http: toHttpClientOptions(value),
   })
+  // `moved` gives the copy the position of the original in the file, for later error messages
   return {
     value: reader.moved(written, Object.freeze(value)),
     job: Object.freeze({ options, discovery: toDiscovery(value) }),

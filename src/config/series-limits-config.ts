@@ -108,6 +108,7 @@ const limitsFile = struct(
         if (file.limits.findIndex((other) => other.by === by) < i)
           report(['limits', i, 'by'], `a second limit by ${quote(by)}`)
       })
+      // The size is limited because every record of the log that has new series carries the series limits
       const bytes = utf8Bytes(JSON.stringify({ ...file, tenants: undefined })).length
       if (bytes > limits.seriesLimitsBytesMax)
         report('limits', `the limits take ${bytes} bytes, more than ${limits.seriesLimitsBytesMax}`)
@@ -132,6 +133,7 @@ export function loadSeriesLimits(
   if (tree.documents > 1) warnings.push(`${path} has several YAML documents, and only the first one applies`)
   else if (isNull(tree.root))
     warnings.push(`${path} is empty, so it limits no series. If this is intended, write "limits: []"`)
+  // A `seriesMax` of 0 means no limit
   return {
     ...(file.tenants !== null && { tenants: tenantLimitsOf(file.tenants) }),
     seriesMax: file.max_series,

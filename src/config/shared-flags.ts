@@ -1,4 +1,5 @@
-// Flags that several commands share.
+// Flags that several commands share. A flag is declared as `kind(default or options, help)`; the first argument is
+// optional, and `initial` is the default.
 import { bool, choice, duration, text } from './flag-table.ts'
 
 export const expandEnvFlag = {

@@ -1,4 +1,6 @@
 // `storage`, `tracing` and `otlp`. Source: prometheus config.TSDBConfig, TracingConfig, OTLPConfig.
+// Names such as 'config.plain' are its Go types, which appear in error messages. The second argument of `field` is the
+// default. `plainOptions` copies a section with its keys in camel case.
 import { quote } from '../core/model/labels.ts'
 import { plainOptions } from '../core/schema/plain-options.ts'
 import { printSize } from '../core/schema/quantity.ts'
@@ -99,7 +101,7 @@ export function retentionOfFlags(
   return { timeMs: timeMs === 0 && sizeBytes === 0 ? retentionTimeDefaultMs : timeMs, sizeBytes }
 }
 
-/** Adds missing parts of the section, as Prometheus does. */
+/** Adds missing parts of the section, as Prometheus does. `value` is for printing, and `options` for the storage. */
 export function finishStorage(
   written: StorageValue,
   byFlags: RetentionDefault,

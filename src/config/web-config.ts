@@ -1,4 +1,6 @@
 // The file of --web.config.file: TLS, headers and users of the web server. Source: prometheus/exporter-toolkit web.
+// Names such as 'web.Config' are its Go types, which appear in error messages. The second argument of `field` is the
+// default. `plainOptions` copies a section with its keys in camel case.
 import { quote } from '../core/model/labels.ts'
 import { isNull } from '../core/yaml/scalar.ts'
 import { parseYaml } from '../core/yaml/tree.ts'
@@ -162,6 +164,7 @@ export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfig
   }
   const cert = read(tls.cert_file, 'cert_file', tls.cert)
   const key = read(tls.key_file, 'key_file', tls.key.reveal())
+  // Read only to report a file that is not readable
   read(tls.client_ca_file, 'client_ca_file', tls.client_ca)
   const why = cert !== '' && key !== '' && checks.checkKeyPair !== undefined ? checks.checkKeyPair(cert, key) : null
   if (why !== null) report(tls.cert_file === '' ? 'cert' : 'cert_file', `failed to load X509KeyPair: ${why}`)
@@ -173,6 +176,7 @@ export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfig
   else if (hasCa && clientAuth === 'NoClientCert')
     report(null, "client CA's have been configured without a Client Auth Policy")
   const { client_auth_type: _, ...own } = tls
+  // A version is '' only if the file sets it to null, which lifts that bound. A missing key has its default.
   return Object.freeze({
     ...plainOptions(own),
     key: tls.key.reveal(),
@@ -189,6 +193,7 @@ function bcryptProblem(hash: string): string | null {
     return `crypto/bcrypt: bcrypt hashes must start with '$', but hashedSecret started with '${hash[0]}'`
   if (hash[1]! > '2')
     return `crypto/bcrypt: bcrypt algorithm version '${hash[1]}' requested is newer than current version '2'`
+  // The two digits of the cost follow `$2$`, or a version with a letter such as `$2y$`
   const cost = hash.slice(hash[2] === '$' ? 3 : 4).slice(0, 2)
   if (!/^[-+]?\d+$/.test(cost)) return `strconv.Atoi: parsing ${quote(cost)}: invalid syntax`
   const number = Number(cost)

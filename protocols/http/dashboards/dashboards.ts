@@ -91,6 +91,7 @@ export type LinkData = Readonly<{
   keepsVariables: boolean
 }>
 
+/** The colour of values from `value` on. Null is the base step, which has no lower bound. */
 export type ThresholdData = Readonly<{ color: string; value: number | null }>
 /**
  * Displays a value, a range, a pattern or a special value (`null`, `nan`, `null+nan`, `true`, `false`, `empty`) in
@@ -129,6 +130,7 @@ export type FieldData = Readonly<{
   stacking?: string
   /** Each group of series is stacked separately. */
   stackGroup?: string
+  /** A graph draws the values below the x axis. */
   isNegative?: boolean
   axis?: string
   axisLabel?: string
@@ -167,6 +169,7 @@ export type OverrideData = Readonly<{
 export type ConditionData = Readonly<{
   /** Whether the rules hide the row or panel when they are met, instead of showing it. */
   hides: boolean
+  /** Whether all rules must be met, and not just one. */
   needsAll: boolean
   rules: readonly Readonly<{
     kind: 'equals' | 'matches' | 'rangeAtMost'
@@ -273,10 +276,12 @@ export type PanelData = Readonly<{
   place: readonly [x: number, y: number, width: number, height: number]
   /** The name of the variable for each of whose values the panel is repeated. */
   repeat: string
+  /** Whether the copies are below each other. Otherwise they are side by side, at most `maxPerRow` of them. */
   isRepeatedDown: boolean
   maxPerRow: number
   /**
-   * Only for rows: the panels of the row, which follow it in `panels` up to the next row, are loaded when it is opened.
+   * Only for rows: the row starts closed, and its panels are loaded when it is opened. They follow it in `panels`, up
+   * to the next row.
    */
   isCollapsed: boolean
   isTransparent: boolean
@@ -341,7 +346,7 @@ export type DashboardData = Readonly<{
   annotations: readonly AnnotationData[]
   panels: readonly PanelData[]
   links: readonly LinkData[]
-  /** Whether this server offers the file for download, for use in Grafana. */
+  /** Whether the dashboard is built in. This server then offers its file for download, for use in Grafana. */
   isOwn: boolean
   /** Why only a copy can be saved, such as `it is built in`; '' if the dashboard itself can. */
   readOnly: string
@@ -360,6 +365,7 @@ export type ListedDashboard = Readonly<{
   panels: number
   /** The number of panels that are drawn. */
   drawn: number
+  /** Whether the dashboard is built in. */
   isOwn: boolean
   tenant?: string
   readOnly: string

@@ -42,7 +42,10 @@ export type PanelChange = Optional<{
   isMerged: boolean
 }>
 
-/** The folder '' is that of the file. `time` is the range with which the dashboard opens, such as `now-6h` to `now`. */
+/**
+ * With the folder '', the dashboard is listed in the folder in which its file lies. `time` is the range with which the
+ * dashboard opens, such as `now-6h` to `now`.
+ */
 export type DashboardSettings = Optional<{
   title: string
   uid: string
@@ -57,7 +60,7 @@ export type RepeatChange = Optional<{ variable: string; direction: string; maxPe
 /** `row` counts the rows of DashboardData from 1; 0 is the area above the first row. */
 export type RowPlace = Readonly<{ row: number; place: Place }>
 
-/** `path` is that of a panel in DashboardData. Members that are missing stay as they are. */
+/** `path` says where a panel is in its file, such as `panels/3`. Members that are missing stay as they are. */
 export type DashboardEdit = Readonly<
   | ({ kind: 'dashboard' } & DashboardSettings)
   /** Without `into`, the panel comes last. */

@@ -47,6 +47,7 @@ export function rearranged<T extends Readonly<{ place: Place }>>(
 /** Adds a panel above the panels that have the same `y`, which refers to the layout that `compacted` returns. */
 export function inserted<T extends Readonly<{ place: Place }>>(panels: readonly T[], added: T): readonly T[] {
   const [x, y, width, height] = added.place
+  // Half a line sorts it before them
   return compacted([...compacted(panels), { ...added, place: [x, y - 0.5, width, height] }])
 }
 
@@ -58,6 +59,7 @@ export const bottomOf = (places: readonly Place[]): number =>
 export function freePlace(places: readonly Place[]): Place {
   const width = gridColumns / 2
   const height = 8
+  // The line at which the lowest panel begins. `isTaken` says that the right half is not free from there on.
   const top = places.reduce((lowest, [, y]) => Math.max(lowest, y), 0)
   const isTaken = places.length === 0 || places.some(([x, y, w, h]) => x + w > width && y + h > top)
   return isTaken ? [0, bottomOf(places), width, height] : [width, top, width, height]

@@ -72,6 +72,7 @@ export type AlertmanagerConfig = Readonly<{
   warnings: readonly string[]
   /** The warnings about time zones that tzdata lacks. A server loads such a file, but the check commands fail. */
   unknownZones: readonly string[]
+  /** How the file uses environment variables, with the warnings about them. */
   variables: VariableUse
   tracing: TracingOptions | null
   /** Only for a configuration that was saved by the API. `resolveTimeoutMs` is null if it has no `resolve_timeout`. */

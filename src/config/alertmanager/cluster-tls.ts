@@ -27,6 +27,7 @@ export function parseClusterTls(
   if (value === undefined) return { tls: null, problems: reader.problems }
   const missing = (['tls_server_config', 'tls_client_config'] as const).filter((key) => value[key] === null)
   for (const key of missing) reader.problemIn(value, null, `missing '${key}' entry in the TLS configuration`)
+  // `checkTls` reports problems, and converts the section to the server's options; null if the section is empty
   const server =
     value.tls_server_config === null
       ? null

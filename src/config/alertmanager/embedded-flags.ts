@@ -1,5 +1,6 @@
 // Flags of `promhive serve` for the embedded Alertmanager: Alertmanager's flags with the prefix `alertmanager.`, and a
-// few of its own.
+// few of its own. A flag is declared as `kind(default or options, help)`; the first argument is optional.
+// `onlyIn('server', …)` refuses the flags with --agent.
 import { bool, goDuration, onlyIn, text, texts } from '../flag-table.ts'
 import { alertmanagerLimitFlags as limits } from './limit-flags.ts'
 

@@ -1,4 +1,6 @@
 // `event_recorder`: the outputs for all events that concern alerts. Source: alertmanager eventrecorder/.
+// Names such as 'eventrecorder.plain' are its Go types, which appear in error messages. A missing key is read as 0 or
+// '', and `toEventOutputs` fills in the defaults.
 import {
   noEventOutputs,
   type EventOutputOptions,
@@ -26,6 +28,7 @@ const webhookOutput = struct(
   {
     name: field(text()),
     url: field(secretUrl()),
+    // The same field as in receivers. Their option `sendsResolvedByDefault` does not affect it.
     http_config: commonFields({ sendsResolvedByDefault: true }).http_config,
     timeout: field(duration()),
     workers: field(int()),

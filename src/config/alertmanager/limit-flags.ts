@@ -1,4 +1,5 @@
 // The limits of alerts and silences, which the Alertmanager inside `promhive serve` has too.
+// A flag is declared as `kind(default, help)`; the default is optional.
 import { int, size } from '../flag-table.ts'
 
 export const alertmanagerLimitFlags = {

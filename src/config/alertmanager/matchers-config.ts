@@ -13,8 +13,8 @@ import { list, map, text } from '../../core/schema/schema.ts'
 import type { Schema } from '../../core/schema/schema.ts'
 
 /**
- * How names and matchers are parsed. `warn` is called for texts that have another meaning, or are invalid, in the newer
- * syntax.
+ * How names and matchers are parsed. `mode` chooses between Alertmanager's classic syntax and its newer one for UTF-8.
+ * `warn` is called for texts that have another meaning, or are invalid, in the newer syntax.
  */
 export type MatcherReading = Readonly<{ mode: MatcherMode; warn: (message: string) => void }>
 
@@ -24,6 +24,7 @@ export type MatcherReading = Readonly<{ mode: MatcherMode; warn: (message: strin
  */
 export function matcherList({ mode, warn }: MatcherReading): Schema<readonly CompiledMatcher[]> {
   const texts = list(text())
+  // The value of a missing key
   const zero: readonly CompiledMatcher[] = Object.freeze([])
   return {
     read(node, reader, path) {
@@ -57,6 +58,7 @@ export const matchRegexMap = map(
   text({
     check(source) {
       try {
+        // Compiled only to see whether it throws
         compileAlertMatcher({ name: '', kind: '=~', value: source })
         return null
       } catch (thrown) {

@@ -1,4 +1,5 @@
 // `route` and `inhibit_rules` of alertmanager.yml. Source: alertmanager config.Route, config/common.InhibitRule.
+// Names such as 'config.plain' are its Go types, which appear in error messages.
 import { spellingHint } from '../../core/schema/problem.ts'
 import { isLabelName } from '../../alerting/alertmanager/matching/matchers.ts'
 import type { InhibitRuleOptions } from '../../alerting/alertmanager/muting/inhibition.ts'
@@ -20,7 +21,7 @@ import {
 import type { Reader, Schema, StructSchema, ValueOf } from '../../core/schema/schema.ts'
 import { allMatchers, matcherList, matchMap, matchRegexMap, type MatcherReading } from './matchers-config.ts'
 
-/** A route in the form of the file. */
+/** A route in the form of the file. Durations are in ms. Null, and the receiver '', inherit from the parent route. */
 export type RouteValue = Readonly<{
   receiver: string
   group_by: readonly string[] | null
@@ -132,6 +133,7 @@ export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader)
 
 export function toRouteOptions(route: RouteValue): RouteOptions {
   const names = route.group_by
+  // Alertmanager's keys of routes show `match_re` with anchors. `keyMatchers` is only for printing the same keys.
   const anchored = Object.entries(route.match_re).map(([name, source]) => [name, `^(?:${source})$`] as const)
   return Object.freeze({
     receiver: route.receiver === '' ? null : route.receiver,

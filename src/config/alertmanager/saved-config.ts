@@ -63,6 +63,7 @@ export function parseSavedConfig(
 }
 
 function checkSections(value: AlertmanagerValue, reader: Reader): void {
+  // `fileNames` lists every setting of the document that names a file
   for (const { at, path } of reader.fileNames) {
     if (!path.startsWith('templates['))
       reader.problem(at, path, 'a saved configuration cannot name files: give the value itself')
@@ -98,12 +99,15 @@ function checkLimits(value: AlertmanagerValue, reader: Reader): void {
  */
 function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | null, reader: Reader): void {
   const report = (entry: object, where: Where, problem: string | null = null): void => {
+    // An entry that could not be read completely has a problem already
     if (problem !== null && !reader.isBroken(entry)) reader.problemIn(entry, where, problem)
   }
   const checkUrl = (entry: object, where: Where, value: string | Secret = ''): void => {
     const url = value instanceof Secret ? value.reveal() : value
+    // The destination of a template is only known when a notification is sent
     if (url !== '' && !url.includes('{{')) report(entry, where, destinations?.refusalOf(url))
   }
+  // An entry is one integration, such as an item of `slack_configs`
   for (const entry of entriesOf(receiver)) {
     const http = entry.http_config
     // Pushover's `url` is only a link in its message: the server does not connect to it.

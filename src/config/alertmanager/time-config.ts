@@ -1,5 +1,5 @@
 // `time_intervals` of alertmanager.yml, and its older name `mute_time_intervals`. Source: alertmanager
-// timeinterval/timeinterval.go.
+// timeinterval/timeinterval.go. Names such as 'config.plain' are its Go types, which appear in error messages.
 import { failure, success, type Result } from '../../core/base/result.ts'
 import {
   isLocation,
@@ -106,7 +106,7 @@ function range({ read, print, check }: RangeKind): Schema<InclusiveRange> {
   }
 }
 
-/** Ranges in one list: `['monday:friday', 'sunday']`. */
+/** Ranges in one list, which is printed on one line: `['monday:friday', 'sunday']`. Null if the key is missing. */
 function ranges(kind: RangeKind): Schema<readonly InclusiveRange[] | null> {
   const item = range(kind)
   return {

@@ -1,5 +1,6 @@
 // The section `blind_spots` of prometheus.yml, which Prometheus does not have. Its list `exempt` has label selectors
-// for the blind spots that the user expects, such as jobs that scale to zero (docs/blind-spots.md).
+// for the blind spots that the user expects, such as jobs that scale to zero (docs/blind-spots.md). A blind spot is
+// something that monitoring has stopped seeing, such as a job without targets.
 import { metricNameLabel } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import { field, list, struct, text, type Schema, type ValueOf } from '../../core/schema/schema.ts'
@@ -10,6 +11,7 @@ const example = `'{job="batch"}'`
 const selector: Schema<string> = {
   ...text(),
   read(node, reader, path) {
+    // Without quotes, YAML reads the braces of a selector as a map
     if (node.kind === 'map') return reader.problem(node.at, path, `put the selector in quotes, as in ${example}`)
     const written = text().read(node, reader, path)
     if (written === undefined) return undefined

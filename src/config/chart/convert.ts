@@ -1,4 +1,7 @@
 // Converts values of the chart kube-prometheus-stack to those of Promhive's chart, and lists what has no counterpart.
+//
+// Both tables are keyed by dotted paths. `counterparts` has the new path of a value, or a function that returns new
+// paths and values. `leftOut` says why a key cannot be converted.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { isMap, type Values } from './helm-values.ts'
 import type { ActedOnFlags } from './stack-flags.ts'
@@ -6,7 +9,10 @@ import { counterparts, leftOut } from './stack-values.ts'
 
 type Reason = Readonly<{ path: string; why: string }>
 
-/** `values` are for Promhive's chart. `lost` lists the keys of `file` that could not be converted, with the reasons. */
+/**
+ * `values` are for Promhive's chart. `lost` lists the keys of `file` that could not be converted, with the reasons.
+ * @param actedOnFlags the flags of `serve` that have an effect. Others in the values are reported.
+ */
 export function convertValues(
   file: Values,
   actedOnFlags: ActedOnFlags,
@@ -47,6 +53,7 @@ export function convertValues(
       return
     }
     const own = Object.hasOwn(leftOut, path) ? { path, why: leftOut[path]! } : reason
+    // Descends only if a table knows a key below this one. Otherwise the whole map is reported once.
     if (isMap(value) && knownPaths.some((one) => path === '' || one.startsWith(`${path}.`))) {
       for (const [key, inner] of Object.entries(value)) visit(path === '' ? key : `${path}.${key}`, inner, value, own)
     } else if (!isEmptyOrOff(value)) report(own?.path ?? path, own?.why ?? 'has no counterpart')

@@ -37,6 +37,7 @@ export function readYaml(text: string, file: string, linesBefore = 0): unknown {
   const { root, problems } = parseYaml(text, file)
   const [problem] = problems
   if (problem === undefined) return valueOf(root)
+  // Line 0 means that the problem has no position
   throw new PromhiveError(
     'CONFIG_INVALID',
     printProblem({ ...problem, line: problem.line === 0 ? 0 : problem.line + linesBefore }),
@@ -82,6 +83,7 @@ export function expandLiterals(value: unknown): Readonly<{ value: unknown; isCom
     if (Array.isArray(one)) return one.map(expand)
     if (isMap(one)) return Object.fromEntries(Object.entries(one).map(([key, inner]) => [key, expand(inner)]))
     if (typeof one !== 'string') return one
+    // Matches every `{{`, and the rest of the action only if that is one literal in quotes or backticks
     return one.replace(/\{\{(?:\s*(?:"([^"\\\n]*)"|`([^`]*)`)\s*\}\})?/g, (action, quoted?: string, raw?: string) => {
       if ((quoted ?? raw) === undefined) isComplete = false
       return quoted ?? raw ?? action

@@ -1,5 +1,6 @@
-// The alertmanager.yml that kube-prometheus-stack 88 makes of its values. Helm merges `alertmanager.config` over the
-// defaults of the chart, so the result must contain the stack's defaults, and must override all of Promhive's.
+// The alertmanager.yml that kube-prometheus-stack 88 ("the stack") makes of its values. Helm merges
+// `alertmanager.config` over the defaults of the chart, so the result must contain the stack's defaults, and must
+// override all of Promhive's.
 import { expandLiterals, isMap, mergeValues, readValues, type Values } from './helm-values.ts'
 
 const stackDefaults: Values = {
@@ -46,10 +47,12 @@ export function alertmanagerConfig({
   stringConfig,
   tplConfig,
 }: Values): Readonly<{ config: Values; isComplete: boolean }> | null {
+  // With `tplConfig`, the stack renders the configuration as a Helm template, and prefers the text in `stringConfig`
   const isTemplate = tplConfig === true
   const written = isTemplate && typeof stringConfig === 'string' && stringConfig !== '' ? stringConfig : config
   if (typeof written !== 'string' && !isMap(written)) return null
   const { value, isComplete } = isTemplate ? expandLiterals(written) : { value: written, isComplete: true }
+  // Helm merges only a map with the stack's defaults. A text replaces them.
   const whole = isMap(value) ? mergeValues(stackDefaults, value) : readValues(value as string, 'alertmanager.yml')
   return { config: mergeValues(emptyDefaults, withoutNulls(whole)), isComplete }
 }

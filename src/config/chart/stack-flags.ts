@@ -24,6 +24,7 @@ export function checkFlag(
     actedOnFlags,
   )
   if (problem === null) return { value }
+  // A boolean flag refuses `--name=true`, so such a text becomes a boolean. Only these flags have a `--no-` form.
   const isBoolean = (value === 'true' || value === 'false') && problemOf(program, `--no-${name}`, actedOnFlags) === null
   return isBoolean ? { value: value === 'true' } : { problem }
 }

@@ -23,6 +23,7 @@ function rendered<T>(written: T, what: string, { leaveOut }: Context): T | null 
   if (!isComplete) leaveOut(`${what} ${isTemplate}`)
   return isComplete ? (value as T) : null
 }
+/** For values that the stack renders as Helm templates. */
 const template =
   (to: string) =>
   (written: unknown, context: Context): Found => {
@@ -34,6 +35,7 @@ const asText =
   (to: string) =>
   (value: FlagValue): Found => [[to, String(value)]]
 
+/** For values that become a flag in `extraArgs`, unless the program would refuse it. */
 const flag =
   (program: Program, name: string) =>
   (value: FlagValue, { leaveOut, actedOnFlags }: Context): Found => {
@@ -42,7 +44,7 @@ const flag =
     leaveOut(checked.problem)
     return []
   }
-/** For flags without a value. */
+/** For flags without a value. The list replaces the chart's default, so it repeats `web.enable-lifecycle`. */
 const flagIfSet =
   (name: string) =>
   (isOn: unknown): Found =>
@@ -135,6 +137,7 @@ const routePrefix =
     return isSame ? found : [...found, [[to, 'extraArgs', 'web.route-prefix'], prefix || '/']]
   }
 
+/** The keys of a persistent volume claim. `emptyDir` turns the volume off. */
 const claim = (from: string, to: string): Record<string, Counterpart> => ({
   [`${from}.volumeClaimTemplate.spec.accessModes`]: `${to}.accessModes`,
   [`${from}.volumeClaimTemplate.spec.storageClassName`]: `${to}.storageClass`,
@@ -239,6 +242,7 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   'prometheus.service.port': 'server.service.servicePort',
   'prometheus.networkPolicy.enabled': 'networkPolicy.enabled',
   ...same('prometheus.serviceAccount', 'serviceAccounts.server', 'create name annotations'),
+  // Several replicas of Prometheus become a hive of at least three nodes
   [`${spec}.replicas`]: (count: number) =>
     count > 1
       ? [
@@ -271,6 +275,7 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   'alertmanager.enabled': 'alertmanager.enabled',
   'alertmanager.config': configOfAlertmanager,
   'alertmanager.stringConfig': configOfAlertmanager,
+  // Has no key of its own: `configOfAlertmanager` reads it
   'alertmanager.tplConfig': () => [],
   'alertmanager.templateFiles': 'alertmanager.templates',
   ...pod(alertmanagerSpec, 'alertmanager'),
@@ -320,6 +325,7 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   ],
   'kubeControllerManager.enabled': 'kubeControllerManager.enabled',
   'kubeScheduler.enabled': 'kubeScheduler.enabled',
+  // In Helm, null removes a default, here a job
   'kubelet.enabled': (isOn: boolean) =>
     isOn
       ? []

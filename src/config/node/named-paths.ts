@@ -28,6 +28,7 @@ const directoryFlags = ['web.console.templates', 'web.console.libraries', 'web.u
 /** Matches the names of maps whose keys the user chooses. These are skipped: a label `log_file` names no file. */
 const freeFormKey = /(^|_)(labels|annotations|params|details|fields|match|match_re|payload|users)$|^headers$/
 
+/** A text in a YAML file, with its key and the key of the section around it. */
 type Setting = Readonly<{ parent: string; key: string; text: string }>
 
 export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environment): NamedPaths {
@@ -43,6 +44,7 @@ export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environm
   const yamlFiles = new Set(valuesOf(yamlFlags))
   for (const file of yamlFiles) {
     found.files.push(file)
+    // A file that is missing or damaged counts as empty
     const written = parseYaml(ifUsable(() => decodeText(source.readFile(file))) ?? '', file)
     const { root } = flags['config.expand-env'] ? finishSteps(expandEnvironment(written, { file, env })) : written
 

@@ -1,7 +1,7 @@
 // Keeps the files of `promhive add` equal on all nodes. For each file, the version with the latest modification time
 // wins. A removal is recorded by renaming the file, and never inferred from its absence: a node with an empty directory
 // must not end all monitoring.
-// In a TargetFile, a `base64` of null stands for a removed file.
+// These files list targets for file discovery. In a TargetFile, a `base64` of null stands for a removed file.
 import { hash } from 'node:crypto'
 import { lstatSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -41,6 +41,7 @@ export class SharedTargets {
     }
   }
 
+  /** Reads all shared files, including the records of removals, and updates `digest`. */
   scan(): TargetFile[] {
     const directories = this.#directories
     const found = new Map<string, TargetFile>()

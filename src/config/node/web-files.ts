@@ -1,4 +1,4 @@
-// Reads --web.config.file for the HTTP edge, again whenever it has changed.
+// Reads --web.config.file for the HTTP server, which reads it again whenever it has changed.
 import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, DEFAULT_CIPHERS } from 'node:tls'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -9,6 +9,7 @@ import { parseWebConfig } from '../web-config.ts'
 
 /** Implements `WebFiles` of src/web/api/edge/web-options.ts. */
 export const webFiles = {
+  /** A text that changes when the file does. */
   version(path: string): string {
     const { mtimeMs, size, ino } = statSync(path)
     return `${ino}:${mtimeMs}:${size}`
@@ -28,6 +29,7 @@ export const webFiles = {
 /** The problem of a certificate and its key, or null. */
 export function checkKeyPair(cert: string, key: string): string | null {
   try {
+    // Created only to see whether it throws
     createSecureContext({ cert, key, ciphers: ciphersAsInGo(DEFAULT_CIPHERS, '') })
     return null
   } catch (thrown) {

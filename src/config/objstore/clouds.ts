@@ -1,5 +1,6 @@
 // Buckets in Google's and Microsoft's clouds, with Thanos' configuration.
-// Source: thanos-io/objstore providers/gcs.Config, providers/azure.Config.
+// Source: thanos-io/objstore providers/gcs.Config, providers/azure.Config. Names such as 'gcs.Config' are its Go types,
+// which appear in error messages. A missing key is read as 0 or '', so `||` supplies the defaults.
 import { Secret } from '../../core/base/secret.ts'
 import { attemptsOf, bucketDuration, httpConfig, retryPolicy, toTransport, type RetryPolicy } from './http.ts'
 import { bool, field, int, secret, struct, text, type Report, type ValueOf } from '../../core/schema/schema.ts'
@@ -64,6 +65,7 @@ export function gcsOptions(value: ValueOf<typeof gcsConfig>) {
 
 export function checkAzure(value: ValueOf<typeof azureConfig>, report: Report): void {
   const { storage_account_key: key, storage_connection_string: connection, user_assigned_id: machine } = value
+  // For each part of an application's login, whether it is missing
   const application = [value.az_tenant_id === '', value.client_id === '', value.client_secret.isEmpty]
   if (value.container === '') report('container', 'no container specified')
   if (value.storage_account === '' && connection.isEmpty)
@@ -150,6 +152,7 @@ function parseConnection(connection: Secret): Connection | null {
   const key = member('AccountKey')
   const signed = member('SharedAccessSignature')
   const named = member('BlobEndpoint')
+  // It needs either an account with its key, or an endpoint with a signature
   if (account === '' || key === '') if (named === '' || signed === '') return null
   const service =
     named ||

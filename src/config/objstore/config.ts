@@ -60,7 +60,10 @@ const filesystemConfig = struct('filesystem.Config', { directory: field(text()) 
 const common = { type: field(text()), prefix: field(text()) }
 type ReadCloud = (root: Parameters<Schema<unknown>['read']>[0], reader: Reader) => ObjstoreConfig | null
 
-/** Defines how the file of one kind is read: its section of settings, and its checks. */
+/**
+ * Returns the function that reads the file of one kind. It reads the key `config` by the schema `section`, checks the
+ * value, and converts it with `options`. Its result is null if there are problems.
+ */
 function cloud<Section extends object, Options extends object, Kind extends string>(
   kind: Kind,
   section: Schema<Section> & { defaults(): Section },
@@ -110,6 +113,7 @@ export function parseObjstoreConfig(source: string, path: string): Parsed & Read
     const parsed = read(kind, root, type ?? root, reader)
     return { ...parsed, warnings: [...neverExpandedWarnings(source, path), ...otherSyntaxWarnings(reader)] }
   }
+  // If the strict reading fails only within `config`, a lenient type is read again. The first problems become warnings.
   const strict = readWith({ ignoreUnknown: false })
   const mayBeIgnored =
     lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))

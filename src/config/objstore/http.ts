@@ -69,6 +69,7 @@ export function retryPolicy(attempts = 0): RetryPolicy {
 /** Converts a setting that counts retries to the `attempts` of `retryPolicy`. 0 stays 0, which selects the default. */
 export const attemptsOf = (retries: number): number => (retries > 0 ? retries + 1 : 0)
 
+/** Settings that some clouds have outside `http_config`. A timeout of 0 means none. */
 type More = Readonly<{ timeoutMs?: number; connectTimeoutMs?: number; trace?: boolean }>
 
 export function toTransport(value: ValueOf<typeof httpConfig>, retries: RetryPolicy, more: More = {}): BucketTransport {

@@ -1,5 +1,6 @@
 // Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config,
-// cos.Config, oss.Config, bos.Config, obs.Config.
+// cos.Config, oss.Config, bos.Config, obs.Config. These names of Go types also appear in error messages. `field` takes
+// the default as its second argument. Without one, a missing key is read as 0 or ''.
 import type { Secret } from '../../core/base/secret.ts'
 import type { SigV4Options } from '../../core/model/http-options.ts'
 import { quote } from '../../core/model/labels.ts'
@@ -291,6 +292,7 @@ function parseEndpoint(endpoint: string): Endpoint | null {
 const endpointProblem = (endpoint: string): string =>
   `${quote(redactUrl(endpoint))} is neither a host nor a URL without a path`
 
+/** Checks that the bucket and a valid endpoint are given. */
 function checkNamed({ bucket, endpoint }: Readonly<{ bucket: string; endpoint: string }>, report: Report): void {
   if (bucket === '') report('bucket', 'missing')
   if (parseEndpoint(endpoint) === null) report('endpoint', endpoint === '' ? 'missing' : endpointProblem(endpoint))
@@ -300,7 +302,10 @@ function checkKeys(value: Readonly<{ access_key: string; secret_key: Secret }>, 
   if (value.access_key === '' || value.secret_key.isEmpty) report('access_key', 'access_key or secret_key is missing')
 }
 
-/** The options for another cloud that is accessed with S3's protocol. */
+/**
+ * The options for another cloud that is accessed with S3's protocol.
+ * @param attempts of each request, including the first; 0 for the default.
+ */
 function compatibleOptions(
   place: Pick<S3Options, 'name' | 'url'>,
   account: SigV4Options,

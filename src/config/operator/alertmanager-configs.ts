@@ -35,12 +35,13 @@ export type AlertmanagerConfigPorts = Pick<
 > &
   Readonly<{ registry: MetricsRegistry; hostname: string }>
 
+/** `waiting`: a Secret or ConfigMap that the resource names is still being read. */
 type State = 'used' | 'rejected' | 'waiting'
 type Entry = {
   resource: Readonly<{ namespace: string; name: string; uid: string; generation: number; spec: AlertmanagerConfigSpec }>
   sections: AlertmanagerSections | null
   state: State
-  /** The last reported problem, with the generation of the resource. */
+  /** The last reported problem, with the resource's generation, which Kubernetes raises at each change of the spec. */
   reported: string | null
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string | null
@@ -108,9 +109,12 @@ export class AlertmanagerConfigs {
   start(): void {
     const { version, plural } = resourcePaths[kind]
     const { namespaces, selector } = this.#options
+    // The namespace '' stands for all of them
     for (const namespace of namespaces.length === 0 ? [''] : namespaces) {
       const within = namespace === '' ? '' : `namespaces/${encodeURIComponent(namespace)}/`
       this.#unread.set(namespace, 'pending')
+      // `maybeUnknown`: a cluster without this kind of resource counts as having none. `now` is undefined for a
+      // deleted resource.
       const list = this.#collection<Entry['resource']>(`apis/${version}/${within}${plural}`, {
         selector: { label: selector, field: '' },
         read: readConfig,
@@ -160,6 +164,7 @@ export class AlertmanagerConfigs {
   refresh(): void {
     for (const [, entry] of [...this.#entries].sort(([a], [b]) => compareText(a, b))) this.#derive(entry)
     if (JSON.stringify(this.sections()) !== this.#reported) this.#reported = null
+    // Stops watching the Secrets and ConfigMaps that no resource names any more
     this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
     for (const state of ['used', 'rejected', 'waiting'] as const)
       this.#gauge.labels(kind, state).set([...this.#entries.values()].filter((entry) => entry.state === state).length)
@@ -186,6 +191,7 @@ export class AlertmanagerConfigs {
     })
   }
 
+  /** Converts a resource, sets its state, and reports a new problem. While it waits, it keeps its old sections. */
   #derive(entry: Entry): void {
     const { resource, sections: before } = entry
     const { namespace, name } = resource

@@ -47,6 +47,7 @@ type Named = Readonly<{ namespace: string; name: string; spec: AlertmanagerConfi
 /**
  * Throws if a Secret is missing, and names the field.
  * @param isEnforced false: the routes match alerts of all namespaces.
+ * @param assets reads the keys of Secrets and ConfigMaps.
  */
 export function alertmanagerSections(
   { namespace, name, spec }: Named,
@@ -124,6 +125,10 @@ const pairs = new Set(['headers', 'details', 'customFields'])
 /** Texts that have a meaning when they are empty. */
 const maybeEmpty = new Set(['emailConfigs.html', 'emailConfigs.text'])
 
+/**
+ * Converts the fields of one integration, or of an object within it, to keys of alertmanager.yml. `path` is such as
+ * `slackConfigs`. `within` adds the field's name to the message of an error.
+ */
 function integration(path: string, entry: Section, assets: Assets): Section {
   const section: Record<string, unknown> = {}
   for (const [field, value] of Object.entries(entry)) {
@@ -145,6 +150,7 @@ function valueOf(place: string, field: string, value: unknown, assets: Assets): 
     return httpClient({ tlsConfig: value as NonNullable<HttpClient['tlsConfig']> }, assets)['tls_config']
   if (field === 'threading')
     return { enabled: true, thread_by_date: (value as { threadByDate?: string }).threadByDate?.toLowerCase() }
+  // The user chooses the keys of this map, so they must not be renamed
   if (field === 'attributes') return value
   if (pairs.has(field))
     return Object.fromEntries(
@@ -152,6 +158,7 @@ function valueOf(place: string, field: string, value: unknown, assets: Assets): 
     )
   if (Array.isArray(value)) return value.map((one: unknown) => (isObject(one) ? integration(place, one, assets) : one))
   if (!isObject(value)) return value
+  // An object with a `key` refers to a Secret
   return typeof value['key'] === 'string' ? assets.secret(value as KeyOf).trim() : integration(place, value, assets)
 }
 

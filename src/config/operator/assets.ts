@@ -5,12 +5,14 @@ import type { Collection, RawObject } from '../../ingest/discovery/kubernetes/co
 import type { Assets, KeyOf } from './resource.ts'
 
 type Values = Readonly<Record<string, string>>
+/** `synced`: the API server has answered at least once. `problem`: why it has not. */
 type Watched = { readonly collection: Collection<Values>; synced: boolean; problem: string | null }
 type RawAsset = RawObject & Readonly<{ data?: Values }>
 
 /** Thrown while a Secret or ConfigMap is still being read, which is no mistake in the resource. */
 export class NotReadYet extends Error {}
 
+/** Creates a watch of the objects at the API's `path` that match the field selector `field`. */
 export type WatchAsset = (options: {
   path: string
   field: string

@@ -1,6 +1,9 @@
 // Writes to the status of each resource whether it is used: into `status.bindings`, as prometheus-operator does, where
 // `kubectl get -o yaml` shows it. All nodes of a hive write the same binding, so each waits a different time, and
 // writes only if the binding is still missing.
+//
+// A binding says whether this installation accepts one generation (version of the spec) of the resource. A field
+// manager is the name under which the API server remembers who has written a field.
 import { crc32c } from '../../core/base/crc32c.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -11,6 +14,7 @@ import type { Binding, Resource } from './resource.ts'
 
 /** The owner of the bindings: a Prometheus resource, or the workload that replaces it. */
 export type Workload = Readonly<{ namespace: string; name: string }>
+/** A `binding` of null is to be removed. */
 type Wanted = Readonly<{ resource: Resource; binding: Binding | null }>
 
 const timeoutMs = 10_000
@@ -28,6 +32,7 @@ export class Bindings {
   readonly #ports: EventPorts
   /** The bindings that still have to be written, by the id of their resource. */
   readonly #wanted = new Map<string, Wanted>()
+  /** The kinds of resources for which a failure has been logged. */
   readonly #reported = new Set<string>()
   #writing = false
   readonly #stopped = new AbortController()
@@ -68,6 +73,7 @@ export class Bindings {
     this.#writing = true
     const { signal } = this.#stopped
     while (this.#wanted.size > 0 && !signal.aborted) {
+      // `reporter` is the host's name, so each node has its own delay
       await pause(clock, crc32c(utf8Bytes(reporter)) % staggerMsMax, signal)
       for (const [id, wanted] of this.#wanted) {
         if (signal.aborted) return
@@ -95,6 +101,7 @@ export class Bindings {
     const status = { bindings: binding === null ? [] : [this.#bindingOf(binding)] }
     let outcome: 'done' | 'retry' = 'retry'
     try {
+      // `bodyBytesMax: 0` leaves the size of the response to the client's own limit
       const response = await client.request({
         method: 'PATCH',
         url: `${server}/apis/${version}/namespaces/${encodeURIComponent(namespace)}/${plural}/${encodeURIComponent(name)}/status?fieldManager=${encodeURIComponent(manager)}&force=true`,

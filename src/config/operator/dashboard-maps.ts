@@ -14,7 +14,10 @@ export type DashboardMapOptions = Readonly<{
   /** '' to use the service account of the pod that the program runs in. */
   kubeconfigFile: string
 }>
-/** One ConfigMap. If all ConfigMaps together would be too large, the texts in `files` are empty and `bytes` is 0. */
+/**
+ * One ConfigMap. If all ConfigMaps together would be too large, the texts in `files` are empty and `bytes` is 0.
+ * `version` is a counter of this process, and changes whenever the ConfigMap is read anew.
+ */
 type DashboardMap = Readonly<{
   folder: string
   createdAt: string
@@ -34,6 +37,7 @@ type RawConfigMap = RawObject &
   Readonly<{ metadata?: Readonly<{ creationTimestamp?: string }>; data?: Readonly<Record<string, string>> }>
 
 export class DashboardMaps {
+  /** Names this source of dashboards in messages. */
   readonly name = '--kubernetes.dashboards'
   readonly #access: Access
   readonly #ports: Omit<DiscoveryPorts, 'trouble'>
@@ -59,6 +63,7 @@ export class DashboardMaps {
     )
     const { clock, log, userAgent } = ports
     const client = ports.kubernetes.client(this.#access)
+    // One watch for each namespace, where '' stands for all of them. Its keys are `namespace/name`.
     this.#collections = (namespaces.length === 0 ? [''] : namespaces).map((namespace) => {
       const within = namespace === '' ? '' : `namespaces/${encodeURIComponent(namespace)}/`
       return new Collection<DashboardMap>({

@@ -1,5 +1,5 @@
-// Converts one resource to scrape jobs or rule groups, which are checked like those of the configuration file,
-// or gives the reason why it cannot be used.
+// Converts one resource of prometheus-operator to scrape jobs or rule groups, which are checked like those of the
+// configuration file, or gives the reason why it cannot be used. `assets` reads the keys of Secrets and ConfigMaps.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { ConfigFeatures } from '../global-config.ts'
 import { parseConfig } from '../prometheus-config.ts'
@@ -69,6 +69,7 @@ export function derive(resource: Resource, assets: Assets, options: DeriveOption
   }
   const sections = jobsOfSpec(kind, resource, assets, options)
   if (sections.length === 0) return { jobs: [], groups: [], yaml: '' }
+  // JSON is YAML, so the jobs go through the parser of prometheus.yml, without access to files or the environment
   const text = JSON.stringify({ global: options.global, scrape_configs: sections.map(({ job }) => job) })
   const { config, problems } = parseConfig(text, kind, {
     readFile,
@@ -128,8 +129,10 @@ function readFile(path: string): never {
 function inResource(path: string, message: string, sections: readonly JobSection[]): string {
   const [, number, rest = ''] = /^scrape_configs\[(\d+)\]\.?(.*)$/.exec(path) ?? []
   if (number === undefined) return [path, message].filter((part) => part !== '').join(': ')
+  // `at` is the part of the resource that the job comes from, such as `endpoints[1]`
   const { at, job } = sections[Number(number)]!
   const [whole = '', list = '', index, field = ''] = /^((?:metric_)?relabel_configs)\[(\d+)\](.*)$/.exec(rest) ?? []
+  // Where the resource has this relabelling rule; undefined for a generated rule
   const place = placeOf((job[list] as readonly Section[] | undefined)?.[Number(index)])
   const inJob = place === undefined ? rest : place + field.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase())
   return [at, whole === '' ? rest : inJob, message].filter((part) => part !== '').join(': ')

@@ -17,8 +17,10 @@ export type EventPorts = Readonly<{
   client: HttpClient
   clock: Clock
   log: Logger
+  /** The URL of the API server. */
   server: string
   userAgent: string
+  /** The name of this host. */
   reporter: string
 }>
 
@@ -32,9 +34,11 @@ export async function reportRejected(
 ): Promise<void> {
   const { client, clock, log, server, userAgent, reporter } = ports
   const note = `Promhive cannot use it: ${why}`.slice(0, noteCharactersMax)
+  // `generation` changes with the resource's spec, so each edit, and each new problem, gets an event of its own
   const number = crc32c(utf8Bytes(`${uid} ${generation} ${note}`))
     .toString(16)
     .padStart(8, '0')
+  // The name is cut to stay within Kubernetes' 253 characters, and `eventTime` must have microseconds
   const event = {
     apiVersion: 'events.k8s.io/v1',
     kind: 'Event',
@@ -49,6 +53,7 @@ export async function reportRejected(
     reportingInstance: reporter.slice(0, 128),
   }
   try {
+    // `bodyBytesMax: 0` leaves the size of the response to the client's own limit
     const { status, body } = await client.request({
       method: 'POST',
       url: `${server}/apis/events.k8s.io/v1/namespaces/${encodeURIComponent(namespace)}/events`,

@@ -1,5 +1,5 @@
-// Decides which resources may name files of the pod. A resource also says where to send a file's content, so its author
-// could read the token of the service account, and with it every Secret that the pod may read.
+// Decides which resources of prometheus-operator may name files of the pod. A resource also says where to send a file's
+// content, so its author could read the token of the service account, and with it every Secret that the pod may read.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { snakeCase } from './resource.ts'
 
@@ -11,8 +11,8 @@ export type FileAccess = Readonly<{
 }>
 
 /**
- * Keys of the configuration files whose values are paths.
- * Fields are compared by these names, because most are converted without a list of known ones.
+ * Matches the keys of the configuration files whose values are paths. A resource's fields are tested in snake case.
+ * A pattern is needed, because most fields are converted to such keys without a list of known ones.
  */
 const pathKey = /(?:^|_)(?:files?|file_path|key_path)$/
 /** Maps whose keys the user chooses, such as a label `log_file`. */
@@ -52,6 +52,7 @@ function fileFields(value: unknown, place: string): string[] {
   return Object.entries(value).flatMap(([key, inner]: [string, unknown]) => {
     if (userMaps.has(key) || inner === null || inner === '') return []
     const field = place === '' ? key : `${place}.${key}`
+    // A Unix socket, such as Docker's, is a file of the pod too
     const isSocket = key === 'host' && typeof inner === 'string' && /^\s*unix:/i.test(inner)
     return isSocket || pathKey.test(snakeCase(key)) ? [field] : fileFields(inner, field)
   })

@@ -1,5 +1,8 @@
 // Converts the HTTP client settings of resources (authentication, TLS, proxies) to keys of prometheus.yml.
-// The result contains the values from Secrets and ConfigMaps.
+// The result contains the values from Secrets and ConfigMaps, which `assets` reads. A `KeyOf` names one of their keys.
+//
+// `given` removes the keys that are not set. `sameFields` copies fields with their names in snake case. `within` adds a
+// field's name to the message of an error.
 import {
   eitherOf,
   given,
@@ -124,6 +127,7 @@ function proxy(of: ProxyConfig, assets: Assets): Section {
 
 const isEmpty = (value: object | undefined): boolean => value === undefined || Object.keys(value).length === 0
 
+/** The job's `own` settings. Those of its scrape class (`general`) fill in only if the job has no credentials. */
 function mergedAuthorization(
   own: Authorization | undefined,
   general: Authorization | undefined,

@@ -1,3 +1,4 @@
+// Where the Kubernetes API server has the resources of prometheus-operator.
 import type { MonitorKind } from './resource.ts'
 
 type ResourceKind = MonitorKind | 'AlertmanagerConfig'

@@ -1,5 +1,8 @@
 // Converts a ServiceMonitor or PodMonitor to one scrape job for each endpoint, as prometheus-operator does, but without
 // the rules that divide targets between shards. Source: prometheus-operator pkg/prometheus/promcfg.go.
+//
+// `copy`, `copyGiven` and `set` make relabelling rules: they copy a label, copy it only if it has a value, or set it to
+// a text. A scrape class is a named set of defaults in the Prometheus resource. `assets` reads Secrets and ConfigMaps.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { sanitized } from '../../ingest/discovery/meta-labels.ts'
 import type { Assets, Resource, Section } from './resource.ts'
@@ -55,6 +58,7 @@ export function serviceMonitorJobs(
   const slices = (spec.serviceDiscoveryRole ?? prometheus.serviceDiscoveryRole) === 'EndpointSlice'
   const role = slices ? 'endpointslice' : 'endpoints'
   const meta = slices ? '__meta_kubernetes_endpointslice' : '__meta_kubernetes_endpoint'
+  // A rule that sets `label` to the name of the object behind an address, if that is of this kind
   const addressOf = (kind: string, label: string): Section => ({
     source_labels: [`${meta}_address_target_kind`, `${meta}_address_target_name`],
     separator: ';',
@@ -146,6 +150,10 @@ export function at(place: string, make: () => Section): JobSection {
   }
 }
 
+/**
+ * Rules that keep the selected services or pods; none with `RoleSelector`, where the API server selects them. They are
+ * made in both cases, because that throws for an invalid selector.
+ */
 function selectionRules({ selector = {}, selectorMechanism }: MonitorSpec, resource: 'service' | 'pod'): Section[] {
   const rules = selectorRules(resource, selector)
   return selectorMechanism === 'RoleSelector' ? [] : rules

@@ -6,6 +6,7 @@ import type { MonitorSettings } from './settings.ts'
 /**
  * Relabelling rules, followed by one that sets the enforced namespace label, if the settings require it,
  * so that earlier rules cannot change it.
+ * @param field the name of the resource's field that has the rules, for messages.
  */
 export function withNamespaceLabel(
   resource: Resource,
@@ -22,6 +23,7 @@ export function enforcedNamespaceLabel(
   { kind, namespace, name }: Resource,
   settings: MonitorSettings['prometheus'],
 ): string {
+  // An entry without a name exempts all resources of its kind in its namespace
   const excepted = (settings.excludedFromEnforcement ?? []).some(
     (one) =>
       one.resource === `${kind.toLowerCase()}s` && one.namespace === namespace && ['', name].includes(one.name ?? ''),

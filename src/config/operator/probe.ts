@@ -1,5 +1,8 @@
 // Converts a Probe to a scrape job of a prober, such as the blackbox exporter. The probed targets come from a list or
 // from ingresses.
+//
+// `copy` and `set` make relabelling rules, and `given` removes the keys that are not set. A scrape class is a named set
+// of defaults in the Prometheus resource. `assets` reads Secrets and ConfigMaps.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
 import { at } from './monitors.ts'
@@ -67,6 +70,7 @@ export function probeJobs(resource: Resource<ProbeSpec>, settings: MonitorSettin
     copy('__param_target', 'instance'),
     set('__address__', prober.url),
   ]
+  // `at` notes which part of the resource a job comes from, for error messages; '' is the whole resource
   return [
     at('', () => ({
       job_name: `probe/${namespace}/${name}`,

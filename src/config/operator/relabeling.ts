@@ -1,4 +1,5 @@
-// Converts the relabelling rules of resources to the keys of prometheus.yml.
+// Converts the relabelling rules of prometheus-operator's resources to the keys of prometheus.yml. `given` removes the
+// keys that are undefined or empty.
 import { given, type Section } from './resource.ts'
 
 export type Relabeling = Readonly<{

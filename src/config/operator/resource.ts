@@ -22,7 +22,7 @@ export type Resource<Spec = unknown> = Readonly<{
   /** This program's binding in the status of the resource; null: none. */
   binding: Binding | null
 }>
-/** Whether a generation of the resource is used, and if not, why. */
+/** An entry of the resource's `status.bindings`: whether a generation of the resource is used, and if not, why. */
 export type Binding = Readonly<{ isAccepted: boolean; message: string; generation: number }>
 
 type RawResource = RawObject &
@@ -56,6 +56,7 @@ export type SecretOrConfigMap = Readonly<{ secret?: KeyOf; configMap?: KeyOf }>
 /** Reads keys of Secrets and ConfigMaps. Throws with the reason if a key cannot be read. */
 export type Assets = Readonly<{ secret: (of: KeyOf) => string; configMap: (of: KeyOf) => string }>
 
+/** The value from the Secret, or else from the ConfigMap; '' if neither is named. */
 export function eitherOf(of: SecretOrConfigMap, assets: Assets): string {
   if (of.secret !== undefined) return assets.secret(of.secret)
   return of.configMap === undefined ? '' : assets.configMap(of.configMap)

@@ -38,7 +38,9 @@ export function ruleGroups(
 ): readonly RuleGroup[] {
   const { spec, namespace, name, createdAt = '' } = resource
   const { prometheus } = settings
+  // The label that must have the resource's namespace on all its series; '' if none is enforced
   const label = enforcedNamespaceLabel(resource, prometheus)
+  // Defaults from the Prometheus resource. `settings.namespace` is that resource's, and '' if there is none.
   const general =
     settings.namespace === ''
       ? {}
@@ -52,6 +54,7 @@ export function ruleGroups(
       return { ...rest, expr: String(expr), ...(pendingFor && { for: pendingFor }) }
     }),
   }))
+  // JSON is YAML, so the groups go through the parser of rule files
   const { groups: read, problems } = parseRuleFile(
     JSON.stringify({ groups }),
     `${resourceFilePrefix}${namespace}/${name}`,
@@ -63,7 +66,8 @@ export function ruleGroups(
 
 /**
  * Adds the enforced namespace label to a rule's selectors and labels, as prometheus-operator does, so that the API
- * shows the same rule. Where this rewrite is not enough, the group's `owner` enforces the label during evaluation.
+ * shows the same rule. Where this rewrite is not enough, the group's `owner` (the labels to which it is restricted)
+ * enforces the label during evaluation.
  */
 function ofNamespace(rule: RuleSpec, label: string, namespace: string, features: PromqlFeatures): RuleSpec {
   const { expr, problems } = parseExpr(String(rule.expr), features)

@@ -1,6 +1,9 @@
 // Converts a ScrapeConfig to a scrape job with any service discovery. Its fields have the names of prometheus.yml in
 // camel case: `azureSDConfigs[].subscriptionID` is `azure_sd_configs[].subscription_id`.
-// If a field refers to a key of a Secret, the job gets the value of that key.
+// If a field refers to a key of a Secret, the job gets the value of that key, which `assets` reads.
+//
+// `given` removes the keys that are not set, and `sameFields` copies fields with their names in snake case. `at` and
+// `within` add the place in the resource to the message of an error; '' is the whole resource.
 import { httpClient, type HttpClient } from './http-client.ts'
 import { at } from './monitors.ts'
 import { withNamespaceLabel } from './namespace-label.ts'
@@ -131,7 +134,9 @@ function discoverySection(mechanism: string, written: Discovery, settings: Monit
     delete section['secret_key']
   }
   if (mechanism === 'kubernetes') {
+    // The setting attaches the metadata of a pod's node, and these roles have no pods
     if (['node', 'service', 'ingress'].includes(String(section['role']))) delete section['attach_metadata']
+    // Without a server of its own, discovery reaches the API server in the same way as this program
     if (section['api_server'] === undefined) Object.assign(section, settings.access)
   }
   return { ...section, ...httpClient(written, assets) }
@@ -150,6 +155,7 @@ function valueOf(key: string, value: unknown, assets: Assets): unknown {
   return value
 }
 
+/** Whether a value refers to a key of a Secret. */
 function isKeyOf(value: unknown): value is KeyOf {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
   const keys = Object.keys(value)

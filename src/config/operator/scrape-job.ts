@@ -1,4 +1,6 @@
-// Shared parts of the scrape jobs for all kinds of resources.
+// Shared parts of the scrape jobs for all kinds of prometheus-operator's resources. A `Section` is a part of
+// prometheus.yml. A scrape class is a named set of defaults in the Prometheus resource. `given` removes the keys that
+// are not set, and `sameFields` copies fields with their names in snake case.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
 import { withNamespaceLabel } from './namespace-label.ts'
@@ -86,6 +88,7 @@ export function scrapeClassOf(
   return found
 }
 
+/** An entry of `kubernetes_sd_configs`. By default, it searches only the resource's own namespace. */
 export function kubernetesSection(
   role: string,
   selector: NamespaceSelector = {},
@@ -109,6 +112,7 @@ export function roleSelectors(
   return mechanism === 'RoleSelector' ? { selectors: roles.map((role) => ({ role, label })) } : {}
 }
 
+/** A relabelling rule that saves the job's name in a temporary label, before later rules replace `job`. */
 export const keepJobName: Section = { source_labels: ['job'], target_label: '__tmp_prometheus_job_name' }
 export const dropFinished: Section = {
   action: 'drop',

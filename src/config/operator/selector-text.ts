@@ -5,6 +5,7 @@ import type { LabelSelector } from './selector.ts'
 
 const key = String.raw`(?:[a-z0-9][-a-z0-9.]*/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?`
 const value = String.raw`[-A-Za-z0-9_.]*`
+/** One term and the comma after it: `!key`, `key`, `key=value` (also `==` and `!=`), or `key in (…)` (also `notin`). */
 const term = new RegExp(
   String.raw`\s*(?:!\s*(?<absent>${key})|(?<key>${key})\s*(?:(?<sign>==?|!=)\s*(?<value>${value})|\s(?<set>in|notin)\s*\((?<values>[^()]*)\))?)\s*(?:,(?=.)|$)`,
   'y',

@@ -67,6 +67,7 @@ export function selectorText(selector: LabelSelector): string {
  */
 export function selectorRules(resource: 'service' | 'pod' | 'ingress', selector: LabelSelector): Section[] {
   return requirements(selector).map(({ key, operator, values }) => {
+    // As in discovery's labels, characters that a label name cannot have become underscores
     const name = sanitized(key)
     const present = `__meta_kubernetes_${resource}_labelpresent_${name}`
     const action = operator === 'In' || operator === 'Exists' ? 'keep' : 'drop'

@@ -1,5 +1,6 @@
 // Settings for all resources: selectors, limits and defaults. They come from a Prometheus resource of
-// prometheus-operator, if one is named.
+// prometheus-operator, if one is named. A `Section` is a part of prometheus.yml. `given` removes the keys that are not
+// set, and `sameFields` copies fields with their names in snake case.
 import type { Authorization, HttpClient, TlsConfig } from './http-client.ts'
 import type { Relabeling } from './relabeling.ts'
 import { given, sameFields, type MonitorKind, type Resource, type Section } from './resource.ts'
@@ -31,6 +32,7 @@ export type Histograms = Readonly<{
 export type Protocols = Readonly<{ scrapeProtocols?: readonly string[]; fallbackScrapeProtocol?: string }>
 type AttachMetadata = Readonly<{ node?: boolean }>
 
+/** A named set of defaults for jobs. The `default` one applies to resources that name none. */
 export type ScrapeClass = Readonly<{
   name: string
   default?: boolean
@@ -144,6 +146,7 @@ export function nameSchemes(of: Readonly<{ nameValidationScheme?: string; nameEs
   }
 }
 
+/** The upper bound for a limit, such as `enforcedSampleLimit` for `sampleLimit`; 0 if there is none. */
 function enforced(spec: PrometheusSpec, key: LimitKey): number {
   return (
     spec[
@@ -173,6 +176,7 @@ function bodySizeLimit(own: string | undefined, spec: PrometheusSpec): string {
   return size === '' || limitBytes(size) > limitBytes(most) ? most : size
 }
 
+/** Infinity for 0. NaN for an invalid text, so that every comparison with it is false. */
 function limitBytes(text: string): number {
   const size = readSize(text)
   return typeof size === 'number' ? size || Infinity : NaN

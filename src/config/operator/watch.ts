@@ -6,6 +6,9 @@
 //   ServiceMonitors, …, Secrets they name ───┘                              └▶ what is wrong: status, metric, event
 //
 // After a change, only the resources that it affects are converted again.
+//
+// To derive is to convert a resource. Assets are the Secrets and ConfigMaps that it names. A binding is the entry in
+// its status that says whether this program uses it. The namespace '' of a watch stands for all namespaces.
 import { messageOf } from '../../core/base/errors.ts'
 import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 import { sameValue } from '../../core/base/secret.ts'
@@ -56,10 +59,11 @@ export type MonitorPorts = Omit<DiscoveryPorts, 'metrics' | 'trouble'> &
 
 type Entry = {
   resource: Resource
+  /** Its jobs and groups; null if it is not used. While it waits for a Secret, the previous ones. */
   derived: Derived | null
   state: MonitorStatus['state']
   reason: string
-  /** Generation and message of the last event. */
+  /** The resource's generation and the message of the last Kubernetes event about it; '' if it is not rejected. */
   reported: string
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string | null
@@ -91,7 +95,9 @@ export class Monitors {
   /** The ids of the resources that have to be converted again. */
   readonly #dirty = new Set<string>()
   readonly #watches: Collection<unknown>[] = []
+  /** By kind and namespace: why a list cannot be read. The key '' is for a missing Prometheus resource. */
   readonly #problems = new Map<string, MonitorsStatus['problems'][number]>()
+  /** The labels of each namespace. They are only watched once a selector needs them. */
   #namespaces: Collection<Readonly<Record<string, string>>> | null = null
   #settings: MonitorSettings | null = null
   #fileGlobal: Section
@@ -156,6 +162,7 @@ export class Monitors {
           [`${kind}NamespaceSelector`, namespaceSelector],
         ]),
       )
+      // The selectors of the flags take the form of a Prometheus resource. The namespace '' says that there is none.
       this.#applySettings(spec as PrometheusSpec, '')
     }
   }
@@ -264,6 +271,8 @@ export class Monitors {
     const { namespaces } = this.#options
     for (const namespace of namespaces.length === 0 ? [''] : namespaces) {
       const within = namespace === '' ? '' : `namespaces/${encodeURIComponent(namespace)}/`
+      // `maybeUnknown`: a cluster without this kind of resource counts as having none. `now` is undefined for a
+      // deleted resource.
       this.#list<Resource>(kind, namespace, `apis/${version}/${within}${plural}`, {
         read: (raw) => readResource(kind, raw, (status) => readBinding(status, this.#workload)),
         maybeUnknown: true,
@@ -370,6 +379,7 @@ export class Monitors {
         if (this.#stopped) return
         sliceEndMs = clock.monotonicMs() + sliceMs
       }
+      // Stops watching the Secrets and ConfigMaps that no resource names any more
       this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
       this.#count()
       if (this.#unsent && this.#waitingFor === 0) {

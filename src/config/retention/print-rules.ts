@@ -1,4 +1,5 @@
-// Writes retention rules as a file that rules-file.ts reads.
+// Writes retention rules as a file that rules-file.ts reads. A rule keeps the series that match its selector for
+// `timeMs`; the selector '' stands for all series. Changed rules take effect after `delayMs`.
 import { printDuration } from '../../core/model/duration.ts'
 import { defaultDelayMs, type RetentionRules } from '../../core/model/retention-rules.ts'
 

@@ -1,5 +1,7 @@
 // Parses the file of --storage.retention.file. Its rules remove samples, so anything that may be a mistake is rejected:
 // an empty selector does not mean all series, and a missing time does not mean 0.
+//
+// A series is kept for the `time` of the first rule that matches it. Changed rules take effect after `delay`.
 import { limits } from '../../core/base/limits.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import {
@@ -33,6 +35,7 @@ const forAllSeries = 'for all series, leave out "match"'
 const selector: Schema<string> = {
   ...text(),
   read(node, reader, path) {
+    // Without quotes, YAML reads the braces of a selector as a map
     if (node.kind === 'map') return reader.problem(node.at, path, `put the selector in quotes, as in '{job="dev"}'`)
     const written = text().read(node, reader, path)?.trim()
     if (written === undefined) return undefined

@@ -26,8 +26,10 @@ export function shortWindowWarnings(
   features: PromqlFeatures,
 ): string[] {
   if (rules.length === 0) return []
+  // For each retention rule: the recording and alerting rules that read further back than it keeps
   const readers = rules.map((): Reader[] => [])
   for (const group of groups) {
+    // A tenant's group reads only the series that have the labels of its `owner`
     const ofOwner = Array.from(labelPairs(group.owner ?? []), ([name, value]) => equals(name, value))
     for (const { name, expr: text } of group.rules) {
       const { expr } = parseExpr(text, features)
@@ -49,7 +51,9 @@ export function shortWindowWarnings(
   })
 }
 
+/** @param outerMs how far back the ranges and offsets around the expression already reach. */
 function windowsOf(expr: Expr, outerMs: number): Window[] {
+  // A rule is an instant query, so `step()` and `range()` are 0. `true` allows negative offsets.
   const msOf = (duration: DurationExpr | null): number =>
     duration === null ? 0 : durationValue(duration, { stepMs: 0, rangeMs: 0 }, true).ms
 
@@ -68,6 +72,7 @@ function windowsOf(expr: Expr, outerMs: number): Window[] {
 /** The indexes of the rules that may apply to a series of the window, and keep less than it needs. */
 function shorterRules(rules: readonly RetentionRule[], { matchers, reachMs }: Window): number[] {
   if (rules.every(({ timeMs }) => timeMs >= reachMs)) return []
+  // A series follows the first rule that matches it, so an earlier rule may take all the series in question
   const mayApply = (rule: RetentionRule, index: number): boolean => {
     const both = [...matchers, ...rule.matchers]
     return !isContradictory(both) && !rules.slice(0, index).some((earlier) => selectsAllOf(earlier.matchers, both))

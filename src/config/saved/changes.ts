@@ -15,6 +15,7 @@ export interface Sharing {
 /** Runs changes with the same lock one after the other, on this node and in its hive. */
 export class ChangeQueue {
   readonly #sharing: Sharing | null
+  /** By lock: the end of the change that was queued last. These promises never reject. */
   readonly #last = new Map<string, Promise<unknown>>()
 
   /** @param sharing null outside a hive. */
@@ -44,6 +45,7 @@ export const versionData = ({ hash, author, isFromFile, timeMs }: Version): Vers
 /** Says who has replaced the version that an author expected. @param current null if the document was deleted. */
 export function whoChanged(versions: readonly VersionData[], current: string | null): string {
   if (current === null && versions.length === 0) return 'there is none of this name to replace'
+  // A deletion has the version ''
   const last = versions.find(({ version }) => version === (current ?? ''))
   return `${last?.author || 'somebody'} has ${current === null ? 'deleted' : 'changed'} it in the meantime`
 }

@@ -1,5 +1,9 @@
 // A directory with one file for each document, and the history of those that were saved through the server.
 // A file is replaced atomically, and never before its previous text is in the history.
+//
+// A document, such as a dashboard, is identified by its uid. A version is known by the hash of its text; '' is a
+// deletion. The heads are the versions that no other has replaced, and the first is the current one. There are several
+// if nodes without contact have each saved one.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -105,6 +109,7 @@ export class DocumentFolder {
     })
   }
 
+  /** Runs `write`. Afterwards, even if it fails, makes files with secrets private and calls `onChange`. */
   #change(uid: string, path: string, write: () => void): void {
     const { disk } = this.#deps
     const { hasSecrets = false } = this.kind

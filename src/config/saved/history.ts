@@ -1,5 +1,6 @@
 // The last versions of saved documents. Each version names those that it replaced, so the histories of two nodes can be
-// merged, and saves that did not know of each other can be detected.
+// merged, and saves that did not know of each other can be detected. A version's `hash` is that of its text, and ''
+// for a deletion. Its `generation` is larger than that of its parents, and so orders the versions.
 //
 //   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …], "check": ‹hash of both› },
 //                                     the newest first
@@ -85,6 +86,7 @@ export class VersionHistory {
         if (file !== indexFiles[0]) this.#damaged.add(uid)
         return
       } catch (thrown) {
+        // A lack of resources, such as open files, does not mean that the index is damaged
         if (isShortage(thrown) || (thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER')) throw thrown
         logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the earlier versions of a saved document')
       }

@@ -1,5 +1,5 @@
-// The kinds of documents that users save through the server, and where they are stored. None is below `promhive/`,
-// which is emptied when a node joins another hive.
+// The kinds of documents that users save through the server, and where they are stored in the data directory. None is
+// below `promhive/`, which is emptied when a node joins another hive.
 import { limits } from '../../core/base/limits.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { DocumentFolder, type DocumentKind, type FolderDependencies } from './folder.ts'
@@ -12,8 +12,8 @@ export const splitName = (name: string): string[] =>
   name.split('/').map((part) => part.replace(/%(25|2F)/g, decodeURIComponent))
 
 /**
- * A kind of documents that have owners. The uid of such a document is `‹owner›/‹name›`, and each part becomes a segment
- * of its path. Documents without an owner are in the directory `_`.
+ * A kind of documents that have owners, which are tenants. The uid of such a document is `‹owner›/‹name›`, and each
+ * part becomes a segment of its path, in a form that is safe as a file name. Documents without an owner are in `_`.
  */
 const withOwners = (name: string, noun: string, extension: string, bytesMax: number): DocumentKind => ({
   noun,

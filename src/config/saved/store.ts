@@ -1,4 +1,6 @@
 // The saved documents of one kind, each with an owner and a name. The store does not look into their texts.
+//
+// A version is known by the hash of its text; '' is a deletion. `history.heads(uid)[0]` is the current version.
 import type { VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -53,6 +55,7 @@ export class DocumentStore {
   readonly #changes: ChangeQueue
   readonly #documents = new Map<string, SavedDocument>()
   readonly #listeners = new Set<() => void>()
+  /** Whether other nodes of a hive have the documents too. */
   readonly #isShared: boolean
   readonly #memory: DocumentMemory | null
   readonly #memoryBytes = new WeakMap<SavedDocument, number>()
@@ -197,10 +200,12 @@ export class DocumentStore {
     const growth = bytesOf(text) - (before === null ? 0 : sizeOf(before))
     const totalOf = (documents: readonly SavedDocument[]): number =>
       documents.reduce((sum, one) => sum + sizeOf(one), growth)
+    // A small part of the limit is reserved for tenants that use little, so the limit depends on the owner's total
     const fits = growth <= 0 || totalOf(this.list()) <= limitForTenant(bytesMax, totalOf(this.list(owner)))
     return fits ? null : memoryExcess('all of them together', bytesMax)
   }
 
+  /** Updates `#documents` from the folder's current version, and tells the listeners if that has changed. */
   #load(uid: string): void {
     this.#pruned.delete(uid)
     const { hash: version = '', author = '', timeMs = 0 } = this.#folder.history.heads(uid)[0] ?? {}
