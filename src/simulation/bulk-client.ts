@@ -21,8 +21,8 @@ export type Sizes = Readonly<{ series: number; histograms: number; buckets: numb
 
 type Sample = Readonly<{ labels: Labels; value: number | Histogram }>
 /**
- * A round is one sample of every series. Queries must see a round that `isReadable`. A round that is only acknowledged
- * may still be spooled on the node that accepted it.
+ * A round is one sample of every series. Queries must see a round that `isReadable`, which a replica has applied. A
+ * round that is only acknowledged may still wait on the disk of the node that accepted it.
  */
 type Round = { readonly number: number; readonly timeMs: number; isAcked: boolean; isReadable: boolean }
 
@@ -42,6 +42,7 @@ export class BulkClient {
   readonly #rng: Rng
   readonly #sizes: Sizes
   readonly #rounds: Round[] = []
+  /** By node, then by labels: the appender's handles of the series in the last round that the node got. */
   readonly #handles = new WeakMap<HiveNode, Map<string, number>>()
   #isOver = false
 
@@ -67,6 +68,7 @@ export class BulkClient {
       const wrong = this.#samplesOf(round).filter(({ labels, value }) => {
         const found = stored.get(labels.join())
         const at = found?.times.indexOf(round.timeMs) ?? -1
+        // A missing sample is wrong only if it was acknowledged
         return at < 0 ? round.isAcked : printValue(found!.histograms?.[at] ?? found!.values[at]!) !== printValue(value)
       })
       if (wrong.length > 0)
@@ -193,6 +195,7 @@ export class BulkClient {
   async #query(node: HiveNode, round: Round, { isHealthy }: Readonly<{ isHealthy: boolean }>): Promise<void> {
     const samples = this.#samplesOf(round)
     const group = `${this.#rng.below(groups)}`
+    // Every tenth id is a `churn` series, so an id that ends in 1 is always one of `bulk`
     const id = `${1 + 10 * this.#rng.below(this.#sizes.series / 10 - 1)}`
     const selectors: Readonly<Record<string, string>>[] = [
       { __name__: 'bulk', all: 'yes' },
@@ -208,6 +211,7 @@ export class BulkClient {
       const { value: result, problem } = await node.roles.queries
         .ruleQuery(query, round.timeMs, new Cancel())
         .then(success, (thrown: unknown) => failure(messageOf(thrown)))
+      // `lacks` is set if the result has a warning about samples that could not be read
       if (problem !== null || result.lacks !== undefined) {
         if (isHealthy) this.#report(`${node.name} cannot evaluate ${query}: ${problem ?? 'samples are missing'}`)
         continue

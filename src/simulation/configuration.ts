@@ -10,10 +10,12 @@ import { loadConfiguration, type Loaded } from '../server/prometheus/configurati
 import { settingsOf, type Settings } from '../server/prometheus/settings.ts'
 import { processEnvironment } from '../config/node/environment.ts'
 
+/** The scrape interval. */
 export const intervalMs = 5_000
-/** The scrape timeout. A scrape may begin up to an interval after its slot, and then take this long. */
+/** The scrape timeout. A scrape may begin up to an interval after its scheduled time, and then take this long. */
 export const timeoutMs = 2_000
 export const evaluationMs = 10_000
+/** The scrape targets. Besides `up`, each has the metric `mark`, whose value is the time of the scrape. */
 export const hosts = ['h0', 'h1', 'h2', 'h3'] as const
 /** The host name of the HTTP service discovery, which lists the hosts in `registered`. */
 export const registry = 'registry'
@@ -24,7 +26,8 @@ export const ruleSeries = ['hosts:up:sum', 'hosts:marks:max'] as const
 
 /**
  * The files of one version of the configuration. Each version changes a recorded value, an annotation, and the timeout
- * of one job, which gives its targets other slots.
+ * of one job, which makes its targets be scraped at other times.
+ * @param receivers the hosts of the Alertmanagers.
  */
 const filesOf = (version: number, receivers: readonly string[]): Record<string, string> => ({
   '/prometheus.yml': `
@@ -73,7 +76,12 @@ const memoryFiles = (files: Readonly<Record<string, string>>): ConfigSource => (
 export type Work = 'writes' | 'rules' | 'alerts'
 export type NodeConfiguration = Readonly<{ settings: Settings; loaded: Loaded }>
 
+/** Loaded configurations by the text of their main file. */
 const known = new Map<string, NodeConfiguration>()
+/**
+ * @param isSending whether nodes have `remote_write`.
+ * @param isEmbedded whether each node has its own Alertmanager, so that none is configured.
+ */
 export function nodeConfiguration(
   isSending: boolean,
   work: Work = 'alerts',

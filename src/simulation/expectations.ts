@@ -25,6 +25,7 @@ function responds(name: string, allowed: readonly string[]): Check {
   }
 }
 
+/** `ackedMs` is Infinity for a sample that no node has acknowledged. */
 const acksWrites: Check = async ({ clock }, { written }) => {
   const waiting = [...written].filter(
     ([, samples]) =>
@@ -33,7 +34,7 @@ const acksWrites: Check = async ({ clock }, { written }) => {
   return waiting.length === 0 ? null : `no recent ack for client ${waiting.map(([client]) => client).join(' and ')}`
 }
 
-/** A rule that has just moved may be one interval behind. */
+/** Looks back two intervals, because a rule that has just moved to another node may be one interval behind. */
 const recordsRules: Check = async ({ clock, nodes }) => {
   if (nodes.length === 0) return 'no node is running'
   const late: string[] = []
@@ -71,6 +72,7 @@ function haveLeft(least: string): Check {
   }
 }
 
+/** The hive's table has a row for each shard. */
 function hasShards(count: string): Check {
   return async ({ nodes }) =>
     differs([...new Set(nodes.map(({ membership }) => membership.table.rows.length))].join(' and '), count)

@@ -55,6 +55,7 @@ async function moveNodes(world: HiveWorld, pauseMs: number): Promise<void> {
   }
 }
 
+/** A fault that delays a machine's syncs (`syncMs`) or its messages (`distanceMs`). */
 const slowDown =
   (delay: 'syncMs' | 'distanceMs', msOf: (degree: number) => number): Begin =>
   (world, { who, degree }) => {
@@ -135,6 +136,7 @@ const kinds = {
     return () => {}
   },
   'the table has no leader': (world, { forMs }) => {
+    // Null stands for the stream of the table
     world.nats.loseLeader(null, forMs)
     return () => {}
   },
@@ -296,7 +298,7 @@ export const absenceKinds: readonly FaultKind[] = [
   'node is cut off together with its NATS server',
   'more nodes crash than there are copies',
 ]
-/** Kinds that make a process exit because it is fenced. They are drawn separately, too. */
+/** Kinds that force a process to exit, because its clone or an older hive takes over. They are drawn separately. */
 export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second hive is founded']
 /**
  * Kinds in which a part is alive, but so slow that the hive should stop relying on it. They are drawn separately, too.
@@ -341,6 +343,7 @@ export function drawFaults(
       atMs,
       forMs: Math.max(500, Math.round(rng.next() * mostMs)),
       who: machines[at]!,
+      // Any machine other than `who`
       other: machines[(at + 1 + rng.below(machines.length - 1)) % machines.length]!,
       shard: rng.below(shards),
       degree: rng.next(),

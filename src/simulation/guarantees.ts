@@ -1,6 +1,10 @@
 // Checks the guarantees of a simulated hive once all faults have ended. It looks only from outside: at the responses of
 // the nodes, at the records of hosts, clients and the pager (workload.ts), and at the files on the disks.
 // Times in plans count from the start of the simulation, and samples have wall time. `wallMs` converts between the two.
+//
+// Hosts are the scrape targets, and the pager is the webhook that receives notifications. A slot is the scheduled time
+// of a scrape or of a rule's evaluation. A fault hits the machine `who`, and sometimes `other`, from `atMs` for
+// `forMs`.
 import { operations, type SeriesColumns } from '../storage/shards/shared/operations.ts'
 import { messageOf } from '../core/base/errors.ts'
 import { printHistogram } from '../core/model/histogram-text.ts'
@@ -86,6 +90,11 @@ const pagingKinds: readonly FaultKind[] = [
 const everything = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], samplesMax: 1e9 }
 type Report = (promise: string, atMs?: number) => void
 
+/**
+ * Returns the violations, each described in `promise`.
+ * @param receiver the receiver of remote write, if the run has one.
+ * @param bulk the client that writes thousands of series, if the run has one.
+ */
 export async function judge(
   world: HiveWorld,
   workload: Workload,
@@ -132,6 +141,7 @@ export async function judge(
     judgeVersions(series, plan, wallMs, report)
   }
   if (work === 'alerts') judgePages(workload, plan, report)
+  // `displacedMs` is the time at which a second hive last ended; -Infinity if there was none
   if (receiver !== null) judgeReceiver(series, receiver, { wallMs, fromMs: world.displacedMs }, report)
   await judgeReplicas(world, nodes, endMs, report)
   if (workload.reads === 0) report('nobody could read')
@@ -139,6 +149,10 @@ export async function judge(
   return problems
 }
 
+/**
+ * Checks that all nodes have the same table, that a split of shards has finished, and that each shard has all its
+ * replicas. `ready` lists the nodes with in-sync replicas, and `learning` those that are still building one.
+ */
 function judgeTable(nodes: readonly HiveNode[], report: Report): void {
   const tables = nodes.map(({ membership }) => membership.table)
   for (const [i, table] of tables.entries()) {
@@ -168,6 +182,7 @@ function judgeSeries(series: readonly SeriesColumns[], report: Report): void {
   }
 }
 
+/** Checks that each acknowledged sample (`ackedMs < Infinity`) is stored, and nothing that no client wrote. */
 function judgeClients(series: readonly SeriesColumns[], workload: Workload, endMs: number, report: Report): void {
   for (const [client, written] of workload.written) {
     const found = series.find((one) => nameOf(one) === 'written' && labelValue(one.labels, 'client') === client)
@@ -221,6 +236,7 @@ function judgeScrapes(
           times[i - 1]! - wallMs,
         )
     }
+    // The value of `mark` is the time at which the host served the scrape
     const marks = ofHost('mark')
     marks?.values.forEach((value, i) => {
       const atMs = marks.times[i]!
@@ -403,6 +419,7 @@ async function judgeLateEnds(
   { outages, endMs }: HivePlan,
   report: Report,
 ): Promise<void> {
+  // `isSure` leaves out the calls for which the Alertmanager got an error
   const untold = (): Outage[] =>
     outages.filter(
       ({ host, toMs }) =>
@@ -460,8 +477,8 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
 }
 
 /**
- * Checks that all stored samples were sent once. While two hives send the same series, the receiver rejects those that
- * come second, so only samples after `fromMs` count.
+ * Checks that remote write has sent all stored samples. While two hives send the same series, the receiver rejects
+ * those that come second, so only samples after `fromMs` count.
  */
 function judgeReceiver(
   series: readonly SeriesColumns[],

@@ -49,13 +49,17 @@ export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePla
 
 /** Runs a plan. The same plan gives the same run. Never rejects: a run that cannot continue counts as a violation. */
 export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<HiveLife> {
+  // Expands each fault of a whole machine into those of its node, NATS server and Alertmanager
   const plan = withFaultsOfPrograms(given)
+  // The offset keeps these random numbers apart from those that drew the plan
   const rng = seededRng(plan.seed + 0x5eed)
   const world = new HiveWorld(rng.fork(), { ...plan, ...(mistake !== undefined && { mistake }) })
+  // Gives the networks their normal short delays
   calm(world)
   for (const fault of plan.faults)
     world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
 
+  // `work` says whether the hive only takes writes, also scrapes and evaluates rules, or also sends alerts
   const { nodes = nodeNames, work = 'alerts', expectations } = plan
   // In scripts and in runs with long absences of nodes, queries cover the whole run instead of its last seconds
   const readsAll = plan.snapshotEveryMs !== undefined || expectations !== undefined
@@ -126,7 +130,10 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
   return { broken, events: world.log, written, reads: workload.reads, bulkReads: bulk?.checked ?? 0 }
 }
 
-/** Nodes look for blocks to convert only once a minute, which a short run would hardly ever see. */
+/**
+ * Makes the nodes convert old blocks to the dense format, which is smaller, every few seconds. By themselves they look
+ * for such blocks only once a minute, which a short run would hardly ever see.
+ */
 function scheduleConversions(world: HiveWorld, endMs: number): void {
   const maintainAll = (): void => {
     for (const { name, storage } of world.nodes)

@@ -121,6 +121,7 @@ export class HiveWorld {
   readonly #nodes = new Map<string, Place<HiveNode | LoneServer>>()
   readonly #alertmanagers = new Map<string, Place<OpenAlertmanager>>()
   readonly #rng: Rng
+  /** The number of shards with which the hive is founded. */
   readonly shards: number
   readonly #options: HiveWorldOptions
   /** Samples that are older than others by more than this are refused. */
@@ -167,6 +168,7 @@ export class HiveWorld {
     return [...this.#nodes.keys()]
   }
 
+  /** Null unless a node of a hive is running on this machine. `server` also returns a server without a hive. */
   node(name: string): HiveNode | null {
     const server = this.server(name)
     return server?.membership === null ? null : server
@@ -276,6 +278,7 @@ export class HiveWorld {
 
   /** Puts a version of the configuration on a machine, unless it has a newer one. A running node loads it. */
   reload(name: string, version: number): void {
+    // A machine that has no version yet is skipped, because it gets the newest at its first start
     if (version <= (this.#versions.get(name) ?? Infinity)) return
     this.#versions.set(name, version)
     const node = this.server(name)
@@ -422,7 +425,8 @@ export class HiveWorld {
       unserve()
       connection.close()
     }
-    // Passes the connection to NATS through the machine's faults and the planted bug, if any
+    // Passes the connection to NATS through the machine's faults and the planted bug, if any.
+    // `streams` replaces parts of it
     const wire = (streams: Partial<Connection>): Connection =>
       this.#mistake.connection(machine.connection({ ...connection, ...streams }), name)
 
@@ -493,6 +497,7 @@ export class HiveWorld {
       ...(history !== undefined && { history }),
     })
     await roles.apply(loaded)
+    // The text stands in for the checksum of the configuration. A node takes no work until it has one
     membership.configure(`version ${version}`)
     roles.start()
     keepMaintained(storage, ports)
@@ -510,6 +515,7 @@ export class HiveWorld {
     return { name, membership, member, storage, roles, alertmanager, incidents }
   }
 
+  /** The links of a node whose hive has external NATS servers. */
   #externalLinks(name: string, { http }: MachinePorts): NodeLinks {
     return {
       connection: this.nats.connect(name),

@@ -12,12 +12,15 @@ import { nodeNames } from './faults.ts'
 import type { DiscoveredGroup, HiveWorld } from './hive-world.ts'
 import type { HivePlan } from './plan.ts'
 
+// The targets of the second, the first and the third job
 export const unedited = 'localhost:9100'
 export const edited = 'localhost:9187'
 export const labelled = 'localhost:9121'
+/** A blackbox exporter, through which one version of the first job probes its target. */
 const prober = 'localhost:9115'
 
 const original: DiscoveredGroup = { targets: [edited], labels: { job: 'db' } }
+/** The versions of the first job, as groups of HTTP service discovery. The empty one removes the job. */
 const versions: readonly (readonly DiscoveredGroup[])[] = [
   [],
   [original],
@@ -35,11 +38,12 @@ const labelledVersions: readonly Readonly<Record<string, string>>[] = [
   { job: 'cache', team: 'new' },
   ...nodeNames.map((node) => ({ job: 'cache', instance: `${node}:9121` })),
 ]
-/** Longer than the comparison of targets takes to confirm a difference. */
+/** The longest pause between two edits on a node. It is longer than nodes take to confirm that their targets differ. */
 const pauseMsMax = 90_000
 /** The time that all nodes get to discover and scrape the last version. */
 const settleMs = 30_000
 
+/** Schedules the edits and their checks. `report` gets the description of each violation. */
 export function editLoopbackJobs(
   world: HiveWorld,
   rng: Rng,

@@ -7,7 +7,7 @@ import { alertmanagers } from './configuration.ts'
 import { machineKinds, nodeNames, type Fault } from './faults.ts'
 import type { HivePlan } from './plan.ts'
 
-/** NATS elects a new leader after four to nine seconds. */
+/** NATS elects a new leader after four to nine seconds. `degree` is the fault's severity, from 0 to 1. */
 const electionMs = (degree: number): number => Math.round(4_000 + degree * 5_000)
 
 /** Adds the faults of nodes, NATS servers and Alertmanagers that follow from those of their machines. */
@@ -29,6 +29,7 @@ function ofNode({ nodes = nodeNames }: HivePlan, fault: Fault): Fault {
   return { ...fault, kind: 'node is cut off from everyone', who: nodes.at(-1)! }
 }
 
+/** The faults of NATS that follow. `earlier` are the faults of machines before this one, which may still last. */
 function ofNats({ nodes = nodeNames, shards }: HivePlan, fault: Fault, earlier: readonly Fault[]): Fault[] {
   const servers = nodes.slice(0, nodes.length > 2 ? 3 : 1)
   const server = servers.indexOf(fault.who)

@@ -81,6 +81,7 @@ export class Machine {
   #travel(task: () => void): void {
     const nowMs = this.#worldClock.monotonicMs()
     if (this.distanceMs === 0 && nowMs > this.#arrivalMs) return this.pass(task)
+    // The extra microsecond puts this message strictly after the previous one
     this.#arrivalMs = Math.max(this.#arrivalMs + 0.001, nowMs + this.distanceMs)
     this.clock.after(this.#arrivalMs - nowMs, task)
   }
@@ -184,6 +185,7 @@ export class Machine {
     }
   }
 
+  /** Makes the replies of a handler on this machine travel its distance too. */
   #replyFromHere(reply: BusReply): BusReply {
     if (this.distanceMs === 0) return reply
     return {

@@ -16,6 +16,7 @@ export type Mistake = Readonly<{
   http: (http: Http) => Http
   disk: (disk: Disk) => Disk
   storage: (storage: Storage, clock: Clock) => Storage
+  /** A `WorkShare` tells a node which targets and rule groups are its own. */
   work: (work: WorkShare) => WorkShare
   sockets: (sockets: Sockets) => Sockets
 }>
@@ -33,6 +34,7 @@ export const honest: Mistake = {
 /** A mistake in the log affects one in this many records. */
 const oneOf = 60
 
+/** A mistake that replaces some methods of each node's log. */
 function overLog(change: (log: Connection['log'], node: string) => Partial<Connection['log']>): Mistake {
   return {
     ...honest,
@@ -54,6 +56,7 @@ function unsynced(file: DiskFile): DiskFile {
   }
 }
 
+/** In these names, a copy is a replica of a shard, and a slot is the scheduled time of a rule's evaluation. */
 export const mistakes = {
   'a record is acknowledged and not stored': overLog((log) => {
     let records = 0
@@ -126,6 +129,7 @@ export const mistakes = {
             subject,
             (message, reply) => {
               if (!subject.endsWith(subjects.heartbeat)) return handler(message, reply)
+              // With each heartbeat, repeats the last one of every node
               known.set((message.body as { number: number }).number, [message, reply])
               for (const heartbeat of known.values()) handler(...heartbeat)
             },
@@ -157,6 +161,7 @@ export const mistakes = {
         pending: true,
         firstError: '',
       }
+      // Drops the results of evaluations that are nearly an interval late, but reports them as appended
       appender.append = (batch) =>
         batch.timeMs < clock.nowMs() - 9_000 ? Promise.resolve({ ...nothing, appended: batch.length }) : append(batch)
       return storage
@@ -165,6 +170,7 @@ export const mistakes = {
   'queries read both copies': {
     ...honest,
     storage: (storage) => {
+      // `holders.requestAll` reads each shard from one of its replicas
       const { holders } = storage
       return {
         ...storage,

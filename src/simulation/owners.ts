@@ -24,7 +24,7 @@ const agreedMs = 15_000
 /** The time that a node gets after its partition to reconnect, and to finish its running evaluations. */
 const reconnectedMs = 3_000
 
-/** Returns the list of violations, which fills as the clock advances. */
+/** Returns the list of violations, which fills as the clock advances. In each entry, `promise` describes it. */
 export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): readonly Broken[] {
   const broken: Broken[] = []
   /** By node: when it was last seen partitioned. */
@@ -34,8 +34,9 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
     for (const { name, membership } of world.nodes) if (membership.isPartitioned) partitionedMs.set(name, atMs)
     if (isDisturbed(atMs)) return
 
-    // A partition can outlast its fault, as when a lost table waits for a dead node. Each node then decides by itself
-    // which others are down (actors/membership/unreached-nodes.ts).
+    // Partitioned nodes are left out, because each decides by itself which others are down, and takes their groups
+    // (actors/membership/unreached-nodes.ts). A partition can outlast its fault, as when NATS has lost the hive's table
+    // and the nodes wait for a dead one before they restore it.
     const connected = world.nodes.filter(({ name }) => atMs - (partitionedMs.get(name) ?? -Infinity) > reconnectedMs)
     const lists = connected.map(async ({ name, roles }) =>
       (await roles.control.request(channels.ruleGroups, null)).map((group) => ({ group: group.name, node: name })),

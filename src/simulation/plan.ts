@@ -21,6 +21,7 @@ import type { Outage } from './workload.ts'
 export type HivePlan = Readonly<{
   seed: number
   shards: number
+  /** The time range of a new block. */
   chunkRangeMs: number
   faults: readonly Fault[]
   outages: readonly Outage[]
@@ -33,13 +34,13 @@ export type HivePlan = Readonly<{
   snapshotEveryMs?: number
   /** Given in runs in which a client writes many series and native histograms. */
   sizes?: Sizes
-  /** Given in runs whose counters start just below this power of two. */
+  /** Given in runs in which the numbers of records start just below this power of two, as in an old hive. */
   countersNear?: number
   /** The nodes that start the hive. Default: a, b and c. */
   nodes?: readonly string[]
   /** Default: 2. */
   replicas?: number
-  /** Default: alerts. */
+  /** Whether the hive only takes writes, also scrapes and evaluates rules, or also sends alerts. Default: alerts. */
   work?: Work
   /** Whether each node has an Alertmanager of its own, in place of two separate ones. */
   isEmbedded?: boolean
@@ -47,7 +48,7 @@ export type HivePlan = Readonly<{
   targetsSeed?: number
   /** Overrides options of the nodes' storages. */
   storage?: Partial<Pick<StorageOptions, 'workers' | 'denseAfterMs'>>
-  /** Given in scripts. */
+  /** The `expect` and `query` statements, if the plan was read from a script (script.ts). */
   expectations?: readonly Expectation[]
 }>
 
@@ -98,8 +99,8 @@ export function planOf(seed: number, hours = 0): HivePlan {
 }
 
 /**
- * Converts each block to the dense format soon after its cut. Block windows are short, so that even a short run has
- * blocks.
+ * Converts each block to the dense format, which is smaller, soon after it was written. Block windows are short, so
+ * that even a short run has blocks.
  */
 export function withDenseBlocks(plan: HivePlan): HivePlan {
   return { ...plan, storage: { ...plan.storage, denseAfterMs: 1_000 }, chunkRangeMs: 40_000 }
@@ -169,6 +170,7 @@ function withMaintenance(plan: HivePlan): HivePlan {
   const faults = [...plan.faults, ...(rng.chance(rolloutShare) ? [rollout!] : [])].sort((a, b) => a.atMs - b.atMs)
 
   if (!rng.chance(replacementsShare)) return { ...plan, faults }
+  // The rollout only supplies the fields that this kind of fault does not use
   faults.push({ ...rollout!, kind: 'nodes are replaced', atMs: endMs, forMs: replacementsForMs })
   return { ...plan, faults, healedMs: endMs + replacementsForMs, endMs: endMs + replacementsForMs + longQuietMs }
 }
@@ -291,6 +293,7 @@ export function rebootsPlan(seed: number): HivePlan {
   const faults = nodes.map((_, i): Fault => {
     const who = nodes[(first + i) % nodes.length]!
     const fault = { atMs, forMs: 75_000 + rng.below(30_000), who, other: '', shard: 0, degree: rng.next() }
+    // The next reboot begins 0.2 to 5 seconds after this machine's return
     atMs += fault.forMs + Math.round(200 * 25 ** rng.next())
     return { kind: 'a machine dies', ...fault }
   })

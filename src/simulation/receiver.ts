@@ -11,6 +11,7 @@ import { receiverBoundMs } from '../storage/shards/shared/decisions.ts'
 export class Receiver {
   /** By labels, the times of accepted samples. */
   readonly times = new Map<string, Set<number>>()
+  /** By labels, the time of the newest accepted sample. */
   readonly #newest = new Map<string, number>()
   /**
    * Refused requests that had known or late samples together with new ones. Without another attempt, the new samples
@@ -32,6 +33,8 @@ export class Receiver {
 
   /** Takes a request, and returns the status of the response. */
   async take(body: Uint8Array, from: string): Promise<number> {
+    // The real receiver decodes the request into this appender, which only collects the samples. A handle is an index
+    // into `names`
     const names: string[] = []
     const samples: [series: string, timeMs: number][] = []
     const appender: Appender = {

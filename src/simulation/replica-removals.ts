@@ -1,5 +1,5 @@
-// Checks each deletion of a replica in a simulation against the rule of replica-removal.ts. It judges by the disks of
-// all machines, and not by what the deleting node believes.
+// Checks that a node of a simulated hive deletes its replica of a shard only if enough other nodes have one, which is
+// the rule of replica-removal.ts. It judges by the disks of all machines, and not by what the deleting node believes.
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import { shardDirectory } from '../storage/shards/shared/shard-files.ts'
 import type { HiveWorld } from './hive-world.ts'
@@ -9,15 +9,18 @@ import type { Broken } from './workload.ts'
 export function watchReplicaRemovals(world: HiveWorld): readonly Broken[] {
   const broken: Broken[] = []
   world.beforeRemoval((name, path, { table, number, fence }) => {
+    // The table has a row for each shard. -1 means that the path is not a shard's directory
     const shard = table.rows.findIndex((_, one) => shardDirectory('/data', one) === path)
     const hasReplica = (machine: string): boolean => world.disk(machine)?.exists(path) === true
-    // A fenced node saves its replicas as blocks
+    // `fence` is set if the node may no longer act as a member. Such a node saves its replicas as blocks
     if (shard < 0 || !hasReplica(name) || fence !== null) return
 
     const elsewhere = world.names.filter((other) => other !== name && hasReplica(other)).length
+    // The node has downloaded a new replica in place of this one
     const isReplaced = world.disk(name)!.exists(`/data/promhive/incoming/${shard}/shard`)
     const isDrained = nodeOf(table, number)?.state !== 'member'
-    // Abandoning a download that cannot catch up loses nothing, as long as all in-sync replicas exist
+    // Abandoning a download that cannot catch up loses nothing, as long as all in-sync replicas exist. `ready` lists
+    // the nodes with those, and `learning` the nodes that are still building a replica
     const { ready, learning } = table.rows[shard]!
     const sourcesExist = ready.length > 0 && ready.every((source) => hasReplica(nodeOf(table, source)!.name))
     const isGivenUp = learning.includes(number) && sourcesExist

@@ -17,7 +17,7 @@ import type { Outage } from './workload.ts'
 
 /**
  * The statement that begins each kind of fault, and the one that ends it. Faults without an end take the option
- * `for=DURATION`.
+ * `for=DURATION`. WHO and OTHER stand for names of machines, and SHARD for the number of a shard.
  */
 const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]>> = {
   'a machine dies': ['crash machine WHO', 'start machine WHO'],
@@ -62,6 +62,7 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
 }
 const kinds = Object.keys(phrases) as FaultKind[]
 const machinePattern = `[a-z]|${alertmanagers.join('|')}`
+/** `degree` is a fault's severity, from 0 to 1. `who` and `other` are '' if it concerns no such machine. */
 const defaults = { who: '', other: '', shard: 0, degree: 0.5, forMs: 0 }
 
 type Subject = Pick<Fault, 'who' | 'other' | 'shard'>
@@ -120,6 +121,7 @@ class Script {
   readonly #open = new Set<Fault>()
   readonly #outages: Outage[] = []
   readonly #expectations: Expectation[] = []
+  /** The time of the next statement. It begins after the time that the hive gets for its start. */
   #nowMs = firstFaultMs
 
   constructor(first: string) {
@@ -133,6 +135,8 @@ class Script {
       throw new Error(`a hive starts with rules, alerts, embedded alerts or remote write, not with "${unknown}"`)
 
     const isEmbedded = wanted.includes('embedded alerts')
+    // `uneven` is a seed that gives the nodes different targets, and `blocks` is the time range of a new block. After
+    // the time `dense`, blocks are converted to the smaller dense format
     this.#start = {
       nodes: names.split(' '),
       shards: 4,
@@ -160,6 +164,7 @@ class Script {
   add(statement: string): void {
     const atMs = this.#nowMs
     const [verb, object = ''] = statement.split(/ (.*)/)
+    // Hosts are the scrape targets. An outage of one lasts until `toMs`, which is Infinity until it is repaired
     const isHost = (hosts as readonly string[]).includes(object)
     const expectation = expectationOf(statement, atMs)
     if (expectation !== null) this.#expectations.push(expectation)

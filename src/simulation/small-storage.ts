@@ -6,6 +6,7 @@ import type { Compute } from '../core/ports/compute.ts'
 export type WorldOptions = Readonly<{
   shards: number
   workers: number
+  /** Set if the number of workers follows the load. With `cycleMs`, it changes at that interval instead. */
   scaling?: Readonly<{ cycleMs?: number }>
   samplesPerChunk: number
   chunkRangeMs: number
@@ -14,14 +15,21 @@ export type WorldOptions = Readonly<{
   exemplarsMax: number
   blocks: BlockOptions
   outOfOrderTimeWindowMs: number
+  /** The share of stale series in the heads at which they are written to separate blocks; 0 for never. */
   staleSeriesCompactionThreshold: number
+  /** How long a storage worker may work on blocks before it handles records and requests; 0 for one step. */
   sliceMs: number
+  /** A snapshot is written early if replaying a shard's log would take longer than this, in microseconds. */
   snapshotTailUs: number
+  /** How many bytes of the heads' chunks stay in memory. */
   headResidentBytes?: number
+  /** The size of one segment of the heads' chunks. */
   headSegmentBytes?: number
+  /** A directory for an additional copy of each time window as a single block. */
   wholeBlocksDirectory?: string
+  /** Whether samples are stored with their start times. */
   startTimes?: boolean
-  /** Default: one that lives as long as the storage. */
+  /** Runs the storage workers. Default: one that lives as long as the storage. */
   compute?: Compute
 }>
 

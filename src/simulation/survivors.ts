@@ -69,6 +69,7 @@ function survivalsOf({ faults, nodes = nodeNames, replicas = 2, work }: HivePlan
     const fromMs = changesMs[i]!
     const lost = faults.filter(({ atMs, forMs }) => atMs <= fromMs && fromMs < atMs + forMs).map(({ who }) => who)
     const survivors = nodes.filter((name) => !lost.includes(name))
+    // With fewer lost machines than replicas, each shard has one left
     const hasAllShards = lost.length < Math.min(replicas, nodes.length)
     const mayBeStale = faults.some(
       ({ who, atMs, forMs }) => survivors.includes(who) && atMs < fromMs && fromMs < atMs + forMs + takeoverMs,
@@ -87,7 +88,8 @@ async function checkRules(world: HiveWorld, survival: Survival, atMs: number): P
   const node = world.node(survivors[0]!)
   if (node === null) return [`${survivors[0]} does not serve`]
 
-  // Rules trust a stale replica after a warm-up, and other queries never do
+  // A stale replica has not caught up. Rules trust it once it has received new samples for `warmUpMs`, and other
+  // queries never do. So with `origin`, the query below is made in the name of a rule group
   if (mayBeStale && atMs < fromMs + takeoverMs + warmUpMs + evaluationMs) return []
   const origin = mayBeStale ? { ruleGroup: { file: '', name: 'survivors' } } : null
 

@@ -41,7 +41,10 @@ export function watchUnevenTargets(world: HiveWorld, { targetsSeed, faults, endM
     for (const target of await unwatchedTargets(world, loopback))
       report(`${target} is neither scraped nor reported as down`)
   }
+  // These are the targets of the three jobs on loopback
   world.clock.after(endMs - intervalMs, () => void check([unedited, edited, labelled]))
+  // If one machine's death is the only fault, the targets are also checked during it. Of the jobs on loopback, only the
+  // one that is never edited is certain to exist then
   const [fault, ...others] = faults
   if (fault?.kind === 'a machine dies' && others.length === 0 && fault.forMs > recordedAfterMs)
     world.clock.after(fault.atMs + recordedAfterMs, () => void check([unedited]))

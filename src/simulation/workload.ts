@@ -34,7 +34,7 @@ export type Written = {
   ackedMs: number
   /** The node that has acknowledged it last. */
   ackedBy?: string
-  /** Since when queries must see it: a replica has applied it. */
+  /** Since when queries must see it, because a replica has applied it; Infinity if that is not known. */
   readableMs: number
   /** The hive has rightly rejected the sample, because its retries took too long. */
   isTooOld: boolean
@@ -135,6 +135,7 @@ export class Workload {
     isProbe: boolean,
   ): { status: number; headers?: Record<string, string>; body?: Uint8Array } {
     const atMs = this.#world.clock.monotonicMs()
+    // A probe is a request that a node marks as not being a scrape
     if (!isProbe) this.scrapes.get(host)!.push({ atMs, by })
     if (this.isDown(host, atMs)) return { status: 503 }
     // The value of the sample is the time of the scrape
@@ -226,8 +227,9 @@ export class Workload {
         // Other rejections are wrong, unless this attempt was delayed and another node has accepted the retry
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
-        // After a rejection the sample may not be readable yet, because the node that accepted it may only have spooled
-        // it. The same holds after an ack from a second hive, whose samples appear only when it has joined the first.
+        // After a rejection the sample may not be readable yet, because the node that accepted it may have it only on
+        // its disk. The same holds after an ack from a second hive, whose samples appear only when it has joined the
+        // first. `pending` means that the sample is durable, but that no replica has applied it in time.
         if (appended === 1 && !pending && this.#world.isMember(node))
           sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedBy = node.name
@@ -279,6 +281,7 @@ export class Workload {
       const readable = requiredIn(counts)
       const countInWindow = (some: readonly Written[]): number =>
         some.filter(({ timeMs }) => untilMs - readWindowMs < timeMs && timeMs <= untilMs).length
+      // -1 if the result has no series of this client, which is also below the number of every sample
       const valueIn = ({ labels, values }: typeof counts): number =>
         values[labels.findIndex((one) => labelValue(one, 'client') === client)] ?? -1
 

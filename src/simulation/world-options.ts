@@ -21,6 +21,7 @@ export type NodeLinks = Readonly<{
   connection: SimulatedConnection
   /** The URL at which other nodes reach this one. */
   address: string
+  /** Whether the node may found a new hive if NATS has none. */
   mayFound: boolean
   /** For requests to other nodes. */
   http: Http
@@ -32,6 +33,7 @@ export type HiveWorldOptions = Readonly<{
   shards: number
   /** Default: 2. */
   replicas?: number
+  /** The time range of a new block. */
   chunkRangeMs: number
   /** By the name of the node. Default: no zones. */
   zones?: Readonly<Record<string, string | null>>
@@ -43,17 +45,17 @@ export type HiveWorldOptions = Readonly<{
   isEmbedded?: boolean
   /** Whether `startNode` starts a server without a hive. */
   isLone?: boolean
-  /** Default: one with short timers, in which a team has saved routes. */
+  /** Default: one with short timers, in which one tenant has saved routes of its own. */
   alertmanagerConfiguration?: typeof alertmanagerConfiguration
   /** A bug that is planted on purpose, to show that the checks find it. */
   mistake?: Mistake
-  /** Logs are trimmed after snapshots. Default: as in a server. */
+  /** How often shards write snapshots, after which their logs are trimmed. Default: as in a server. */
   snapshotEveryMs?: number
   /** How long nodes keep samples. Default: for ever. */
   retentionMs?: number
   /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
   configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
-  /** A power of two just below which counters start; see old-counters.ts. Default: they start as in a new hive. */
+  /** The numbers of records start just below this power of two, as in an old hive. Default: as in a new hive. */
   countersNear?: number
   /** Overrides the storage settings of `smallWorld`. */
   storage?: Partial<
@@ -65,7 +67,7 @@ export type HiveWorldOptions = Readonly<{
   >
   /** Default: the hive has external NATS servers. */
   openLinks?: (name: string, machine: Machine, ports: MachinePorts) => Promise<NodeLinks>
-  /** Opens the history of a node, where the hive has a bucket. */
+  /** Gives a node access to the samples in an object storage bucket, if the hive has one. */
   openHistory?: (
     node: Readonly<{
       machine: Machine

@@ -55,6 +55,7 @@ export function invalidUtf8(bytes: Uint8Array, start: number, end: number): numb
   while (i < end) {
     const lead = bytes[i++]!
     if (lead < 0x80) continue
+    // `more` bytes must follow the leading one, and the first of them must be between `low` and `high`
     let more: number
     let low = 0x80
     let high = 0xbf

@@ -36,11 +36,13 @@ export function base64(bytes: Uint8Array): string {
 export class ByteWriter {
   bytes: Uint8Array
   view: DataView
+  /** The number of bytes written. The rest of `bytes` is spare capacity. */
   length = 0
   constructor(capacity = 256) {
     this.bytes = new Uint8Array(capacity)
     this.view = new DataView(this.bytes.buffer)
   }
+  /** Makes room for `more` bytes. This may replace `bytes` and `view`. */
   reserve(more: number): void {
     const need = this.length + more
     if (need <= this.bytes.length) return
@@ -102,6 +104,7 @@ export class ByteWriter {
   /** Appends a text in UTF-8, with its length before it. */
   text(value: string): void {
     const n = value.length
+    // A short ASCII text needs no encoder, and its length takes one byte
     if (n < 128) {
       this.reserve(n + 1)
       const at = this.length + 1
@@ -157,6 +160,7 @@ export class ByteReader {
   remaining(): number {
     return this.end - this.position
   }
+  /** Throws unless `count` more bytes can be read. */
   need(count: number): void {
     if (count < 0 || this.position + count > this.end) throw this.short(count)
   }

@@ -1,5 +1,8 @@
 // Converts between days and dates in UTC without the Date object, in the Gregorian calendar also for earlier times.
 // After Howard Hinnant's chrono-compatible date algorithms.
+//
+// They let the year begin on 1 March, so that a leap day is its last day, and five months have 153 days. An era is the
+// cycle of 400 years, or 146,097 days. From 0000-03-01 to 1970-01-01, there are 719,468 days.
 
 /** Month and day count from 1. */
 export type CalendarDay = Readonly<{ year: number; month: number; day: number }>

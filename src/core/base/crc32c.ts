@@ -3,6 +3,7 @@
 
 const tables = buildTables()
 
+/** The tables in one array. Entry `k * 256 + n` is the effect of the byte `n` when `k` more bytes follow it. */
 function buildTables(): Int32Array {
   const t = new Int32Array(8 * 256)
   for (let n = 0; n < 256; n++) {

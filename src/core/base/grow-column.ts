@@ -1,4 +1,4 @@
-// Growing typed arrays, for columns whose length is not known beforehand.
+// Grows columns whose length is not known beforehand. A column is a typed array that holds one field of many items.
 
 type Column = Uint8Array | Uint16Array | Int32Array | Uint32Array | Float64Array
 

@@ -19,7 +19,10 @@ export const limits = {
   remoteWriteDecompressedBytesMax: 128 << 20,
   /** The age up to which the backlog of a tenant or of an HA pair is accepted without `out_of_order_time_window`. */
   backlogMsMax: 86_400_000,
-  /** Number of targets of HA pairs that have an election of their own. */
+  /**
+   * An HA pair is two servers that send the same targets by remote write; an election chooses whose samples are kept.
+   * This is the number of targets that have an election of their own.
+   */
   pairTargetsMax: 100_000,
   /** Number of different HA pairs whose targets have equal labels. */
   pairsPerTargetMax: 256,
@@ -57,9 +60,11 @@ export const limits = {
   queryPrintedCharsMax: 32 << 20,
   /** Number of steps in a range query. */
   queryPointsMax: 11_000,
+  /** Number of steps at which any part of a query, such as a subquery, is evaluated. */
   querySamplesMax: 50_000_000,
   /**
-   * Memory of the join operands that one request sends to the shards. The coordinator evaluates further joins itself.
+   * Memory of the join operands that one request sends to the shards. The storage worker that coordinates the query
+   * evaluates further joins itself.
    */
   joinSidesBytesMax: 16 << 20,
   /** Size of a request with alerts or a silence for an Alertmanager. */
@@ -71,8 +76,8 @@ export const limits = {
   /** Rules in the file of `--storage.retention.file`. Every series of a block is tested against them. */
   retentionRulesMax: 1_000,
   /**
-   * Size of the limits in the file of `--storage.limits.file`, as JSON. Every record that announces series carries
-   * them.
+   * Size of the limits in the file of `--storage.limits.file`, as JSON. They are part of every log record that
+   * introduces the labels of a series.
    */
   seriesLimitsBytesMax: 64 << 10,
 } as const
@@ -102,7 +107,7 @@ export const savedRoutesLimits = {
   groupIntervalMsMin: 1_000,
 } as const
 
-/** Limits of one backtest of rules. */
+/** Limits of one backtest, which evaluates rules over stored samples to show which alerts they would have raised. */
 export const backtestLimits = {
   /** Size of the rule file in a request. */
   rulesBytesMax: 256 << 10,

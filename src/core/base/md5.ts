@@ -7,6 +7,7 @@ const sines = Int32Array.from({ length: 64 }, (_, i) => Math.floor(Math.abs(Math
 
 /** The digest as four little-endian 32-bit words in `out`. */
 function digestWords(bytes: Uint8Array, out: Int32Array): void {
+  // The input is padded to blocks of 64 bytes: the byte 0x80, zeros, and its length in bits as a 64-bit number
   const blocks = ((bytes.length + 8) >>> 6) + 1
   const words = new Int32Array(blocks * 16)
   for (let i = 0; i < bytes.length; i++) words[i >> 2]! |= bytes[i]! << ((i & 3) << 3)

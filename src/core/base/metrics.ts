@@ -4,6 +4,7 @@
  * computed on demand.
  */
 export type MetricKind = 'counter' | 'gauge' | 'histogram' | 'summary'
+/** `suffix`, such as `_sum`, is appended to the family's name. In `labels`, names and values alternate. */
 export type MetricSample = Readonly<{ suffix: string; labels: readonly string[]; value: number }>
 export type MetricFamily = Readonly<{ name: string; help: string; kind: MetricKind; samples: readonly MetricSample[] }>
 
@@ -40,6 +41,7 @@ class Children<T> {
   constructor(names: readonly string[], make: () => T) {
     this.names = names
     this.#make = make
+    // A metric without labels is exposed from the start, before its first use
     if (names.length === 0) this.of([])
   }
   of(values: readonly string[]): T {
@@ -134,6 +136,7 @@ abstract class Observed<T extends Readonly<{ observe: (value: number) => void }>
 class Buckets {
   /** The label sets of the buckets, including `le`. Null until the metric is first gathered. */
   labels: readonly (readonly string[])[] | null = null
+  /** The cumulative count for each of `bounds`. That of `+Inf` is `count`. */
   readonly counts: Float64Array
   readonly bounds: readonly number[]
   sum = 0

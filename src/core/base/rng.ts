@@ -25,8 +25,10 @@ export function seededRng(seed: number): Rng {
     c = (c + t) | 0
     return t >>> 0
   }
+  // Discards the first numbers, so that similar seeds give unrelated sequences
   for (let i = 0; i < 15; i++) step()
   return {
+    // 32 bits of one step and 21 of the next, divided by 2^53
     next: () => (step() * 2097152 + (step() >>> 11)) / 9007199254740992,
     below: (below) => Math.floor((step() / 4294967296) * below),
     chance: (probability) => step() / 4294967296 < probability,

@@ -8,6 +8,7 @@ class ShapeError extends Error {
   override readonly name = 'ShapeError'
 }
 
+/** Returns the value as a T, or throws. `path` names the value in the error; it is '' for the whole document. */
 export type Shape<T> = (value: unknown, path: string) => T
 
 export function fail(path: string, why: string): never {

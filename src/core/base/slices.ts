@@ -1,4 +1,5 @@
 // Runs long work on the main thread in slices of a few milliseconds, so that other work can run in between.
+// The work is a generator (`Steps`), which yields wherever a slice may end.
 import { PromhiveError } from './errors.ts'
 import { Serial } from './serial.ts'
 import type { Steps } from './steps.ts'
@@ -10,9 +11,10 @@ export const sliceMs = 5
 
 /**
  * Runs steps for one slice.
- * @returns the result, or null if the work is not finished. A step must not ask for a pause.
+ * @returns the result, or null if the work is not finished. Asynchronous work that a step yields is not run.
  */
 export function takeSlice<T>(steps: Steps<T>, clock: SliceClock): Readonly<{ value: T }> | null {
+  // Work that ends with its first step does not read the clock
   const first = steps.next()
   if (first.done === true) return first
   const endMs = clock.monotonicMs() + sliceMs

@@ -15,6 +15,7 @@ export function finishSteps<T>(steps: Steps<T>): T {
   for (;;) {
     const { done, value } = steps.next()
     if (done === true) return value
+    // Tells the watch for stuck threads that this one is only busy
     noteProgress()
   }
 }
@@ -69,5 +70,7 @@ export function* sortSteps<T>(list: T[], compare: (a: T, b: T) => number): Steps
   if (source !== list) for (let i = 0; i < list.length; i++) list[i] = source[i]!
 }
 
+/** The number of items that `sortSteps` sorts in one step, before it merges these runs. */
 const runLength = 1024
+/** The number of items that it merges in one step. Must be a power of two. */
 const stepLength = 4096

@@ -39,6 +39,7 @@ type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean; warning: strin
 let files: ZoneFiles | null = null
 /** The result of `files.source()` at the time when the first zone in `opened` was read. */
 let filesSource: ReturnType<ZoneFiles['source']> = null
+/** The zones that have been used since the last reload, by name. */
 const opened = new Map<string, OpenedZone>()
 const openedMax = 1_000
 /** The rules that each zone's file had when it was last usable. They outlast a reload. */
@@ -100,6 +101,7 @@ export function zoneDataWarning(name: string): string | null {
   const runtimeVersion = files?.runtimeVersion ?? ''
   if (fileVersion === null || fileVersion >= runtimeVersion) return null
 
+  // A version, such as `2026f`, begins with its year
   found.isOutdated ??= runtimeZoneName(name) !== null && differ(found.zone, runtimeZone(name), parseInt(runtimeVersion))
   if (!found.isOutdated) return null
   return `the clocks of ${name} have changed since this machine's time zone data ${fileVersion}: update tzdata, and reload`
@@ -174,6 +176,7 @@ export function localZone(): TimeZone {
   return Object.assign(offsetAt, { id: 'Local' })
 }
 
+/** A zone from the runtime's database, which `Intl` reveals only in formatted times: `GMT+05:30`. */
 function runtimeZone(name: string): TimeZone {
   const format = (timeZoneName: 'longOffset' | 'long'): Intl.DateTimeFormat =>
     new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName, hour: 'numeric' })

@@ -57,12 +57,14 @@ function exclusiveOr(otherHigh: number, otherLow: number): void {
 
 /** Four accumulators: high, low, high, low, … */
 const accumulators = new Int32Array(8)
+/** Their initial values: prime1 + prime2, prime2, 0 and -prime1. */
 const seeds = [0x60ea27ee, 0xadc0b5d6, prime2High, prime2Low, 0, 0, 0x61c8864e, 0x7a143579]
 const rotations = [1, 7, 12, 18]
 
 /** @returns an unsigned 64-bit number. */
 export function xxhash64(bytes: Uint8Array): bigint {
   const { length } = bytes
+  /** The 32 bits at an offset, little-endian. */
   const half = (at: number): number =>
     bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
   let at = 0

@@ -19,8 +19,8 @@ const retriesMax = 4
 const retryWaitMsMax = 60_000
 
 /**
- * The client of one API for one refresh. If the API limits the rate, it waits for the requested time and repeats the
- * request.
+ * The client of one API for one task, such as a refresh of service discovery. If the API limits the rate, it waits for
+ * the requested time and repeats the request.
  */
 export class Api {
   readonly #client: HttpClient
@@ -37,7 +37,7 @@ export class Api {
     this.#signal = signal
   }
 
-  /** For every status except 2xx, throws DISCOVERY with the server's message and the status as `detail.status`. */
+  /** For every status except 2xx, throws a DISCOVERY error with the server's message, and `detail.status`. */
   async request(url: string, more: More = {}): Promise<HttpResponse> {
     for (let retries = 0; ; retries++) {
       const response = await this.#send(url, more)

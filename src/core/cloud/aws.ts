@@ -22,7 +22,9 @@ import { Renewal } from './renewal.ts'
 import { readXml, type Xml } from './xml.ts'
 
 type Optional = 'useFipsStsEndpoint' | 'sessionName' | 'tags'
+/** The settings of a configuration section, such as `sigv4`. A text that is not set is ''. */
 type Access = Omit<SigV4Options, 'serviceName' | Optional> & Partial<Pick<SigV4Options, Optional>>
+/** Credentials, and the time at which they expire. */
 type Session = Readonly<{ credentials: AwsCredentials; untilMs: number }>
 type Call = Readonly<{
   service: string
@@ -50,6 +52,7 @@ type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> &
 export class AwsAccount {
   readonly #access: Access
   readonly #ports: AwsPorts
+  /** '' until `region` has found it. Methods that need it call `region` first. */
   #region = ''
   /** A profile whose region takes precedence over that of the default profile; '' if there is none. */
   #regionProfile = ''
@@ -86,6 +89,7 @@ export class AwsAccount {
   async region(api: Api): Promise<string> {
     const { region } = this.#access
     this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
+    // The profile '' is the default one
     for (const profile of [this.#regionProfile, '']) this.#region ||= this.#profile(profile).get('region') ?? ''
     // Prometheus requests the region without the section's proxy, although it uses that proxy for credentials
     if (this.#region === '') this.#region = await (await this.#metadata(api, { isDirect: true }))('placement/region')
@@ -177,10 +181,12 @@ export class AwsAccount {
     return this.#ofHost(api)
   }
 
+  /** The credentials of the container's role, or else of the instance's. */
   async #ofHost(api: Api): Promise<Session> {
     return (await this.#container(api)) ?? (await this.#ofInstance(api))
   }
 
+  /** `name` is '' for the default profile. `depth` counts the `source_profile` links so far, to end a cycle. */
   async #ofProfile(api: Api, name: string, depth = 0): Promise<Session> {
     const keys = this.#profile(name)
     const key = (field: string): string => keys.get(field) ?? ''
@@ -210,6 +216,7 @@ export class AwsAccount {
     )
   }
 
+  /** Exchanges the credentials `own` for those of a role, at STS. */
   async #assume(
     api: Api,
     role: string,
@@ -281,7 +288,7 @@ export class AwsAccount {
 
   /**
    * Returns a reader of instance metadata. Like AWS' SDK, it falls back to version 1 if no token arrives,
-   * as in a container that is one hop too far from the instance.
+   * as in a container that is one hop too far from the instance. `isDirect` bypasses any proxy.
    */
   async #metadata(api: Api, { isDirect }: Readonly<{ isDirect: boolean }>): Promise<(path: string) => Promise<string>> {
     if (this.#env('AWS_EC2_METADATA_DISABLED').toLowerCase() === 'true')

@@ -37,7 +37,10 @@ const earlyMs = 120_000
 const assertionSeconds = 600
 const metadataTimeoutMs = 5_000
 
-/** The identity that requests tokens. Empty fields of a workload identity are read from the environment. */
+/**
+ * The identity that requests tokens. `workload` is a Kubernetes pod, whose empty fields are read from the environment.
+ * `machine` is a managed identity. `sdk` chooses one of the other kinds by environment variables, like Azure's SDK.
+ */
 export type AzureIdentity =
   | Readonly<{ kind: 'secret'; tenantId: string; clientId: string; secret: string }>
   | Readonly<{
@@ -45,8 +48,10 @@ export type AzureIdentity =
       tenantId: string
       clientId: string
       file: string
+      /** '' if the key is in `file`, with the certificate. */
       keyFile: string
       password: string
+      /** Whether the login includes the whole chain of certificates. */
       sendsChain: boolean
     }>
   | Readonly<{ kind: 'workload'; tenantId: string; clientId: string; tokenFile: string }>
@@ -100,6 +105,7 @@ export function azureTokens(
   const authority = (env('AZURE_AUTHORITY_HOST') || home).replace(/\/+$/, '')
 
   const tokenUrl = (tenant: string): string => `${authority}/${encodeURIComponent(tenant)}/oauth2/v2.0/token`
+  /** Requests a token with the application's credentials, which are in `form`. */
   const ofClient = (api: Api, tenant: string, form: Readonly<Record<string, string>>): Promise<Token> => {
     const body = new URLSearchParams({ grant_type: 'client_credentials', scope, ...form }).toString()
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
@@ -149,7 +155,7 @@ export function azureTokens(
       client_assertion: decodeText(disk.read(file)).trim(),
     })
   }
-  /** Logs in with the identity of the machine or the App Service. */
+  /** Logs in with the identity of the machine or the App Service, without a proxy. `clientId` '': the default one. */
   const ofMachine = (api: Api, clientId: string): Promise<Token> => {
     const query = new URLSearchParams({
       resource: scope.replace(/\/\.default$/, ''),

@@ -42,6 +42,7 @@ export function googleLogin(
 ): Login {
   const named = file || (environment['GOOGLE_APPLICATION_CREDENTIALS'] ?? '')
   const usual = `${environment['HOME'] ?? ''}/.config/gcloud/application_default_credentials.json`
+  // `path` is '' if there is no key. For a key that is given as text, it is only the name that errors show
   const path = text === '' ? named || (hasOptionalFile(disk, usual) ? usual : '') : 'the service account'
   const key = path === '' ? null : keyIn(text || decodeJsonText(disk.read(path)), path)
   if (key?.type === 'service_account') {
@@ -63,6 +64,7 @@ export function googleLogin(
       endpointParams: {},
       proxyFromEnvironment: true,
     }
+    // The HTTP client gets and sends the token itself, so `authorize` adds no header
     return { http: { ...cloudHttpClientOptions, oauth2 }, authorize: async () => ({}) }
   }
   if (key !== null && key.type !== 'authorized_user')

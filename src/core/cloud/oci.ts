@@ -92,6 +92,7 @@ export class OciLogin {
     }
   }
 
+  /** Returns the headers `more` with a date and a signature. `names` lists the headers that the signature covers. */
   #signed(
     method: string,
     url: string,
@@ -157,6 +158,7 @@ export class OciLogin {
       }),
     )
     const headers = contentHeaders(body)
+    // The machine's own key signs only this request for a token, so its `untilMs` is not used
     const own = {
       region,
       tenancy,

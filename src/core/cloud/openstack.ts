@@ -34,6 +34,7 @@ export type Cloud = Readonly<{
   list: <T>(service: 'compute' | 'network' | 'load-balancer', path: string, name: string) => Promise<T[]>
 }>
 
+/** The body of Keystone's response to a login. The token itself is in a header. */
 type Access = Readonly<{
   token?: Readonly<{
     expires_at?: string
@@ -71,6 +72,7 @@ export function openstackLogin(
         body: new TextEncoder().encode(JSON.stringify(body)),
       })
       const { token } = JSON.parse(new TextDecoder().decode(response.body)) as Access
+      // A token without a valid expiry counts as expired, so that it is not reused
       const untilMs = Date.parse(token?.expires_at ?? '')
       return {
         token: response.headers['x-subject-token'] ?? '',
@@ -123,6 +125,7 @@ function identity(
   environment: LoginPorts['environment'],
 ): { endpoint: string; body: object } {
   const own = options.identityEndpoint !== ''
+  /** The section's value or, without `identity_endpoint`, the first of these variables that is set. '' if not set. */
   const pick = (value: string, ...names: readonly string[]): string =>
     own ? value : (names.map((name) => environment[name] ?? '').find((text) => text !== '') ?? '')
   const url = pick(options.identityEndpoint, 'OS_AUTH_URL')
@@ -132,6 +135,7 @@ function identity(
   const domain = (id: string, name: string): object => (id !== '' ? { id } : { name })
   const domainId = pick(options.domainId, 'OS_DOMAIN_ID', 'OS_USER_DOMAIN_ID')
   const domainName = pick(options.domainName, 'OS_DOMAIN_NAME', 'OS_USER_DOMAIN_NAME')
+  // Here and below, `id + name === ''` tests that neither is set
   const inDomain = domainId + domainName === '' ? {} : { domain: domain(domainId, domainName) }
   const userId = pick(options.userid, 'OS_USERID', 'OS_USER_ID')
   const user = userId !== '' ? { id: userId } : { name: pick(options.username, 'OS_USERNAME'), ...inDomain }

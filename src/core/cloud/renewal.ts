@@ -19,6 +19,7 @@ export class Renewal<T extends Readonly<{ untilMs: number }>> {
     this.#earlyMs = earlyMs
   }
 
+  /** The token. Calls `logIn` if a renewal is due. If that fails, returns the old token until it expires. */
   async current(logIn: () => Promise<T>): Promise<T> {
     if (this.#token !== null && this.#clock.nowMs() < this.#renewAtMs) return this.#token
     try {

@@ -64,7 +64,7 @@ export type SampleBatch = Readonly<{
   exemplars?: readonly ExemplarSample[]
   /** The out-of-order window for these samples; default: that of the storage. */
   lateMs?: number
-  /** Default: plain. */
+  /** The kind of writer, which decides how the storage treats conflicts with other samples. Default: plain. */
   origin?: Origin
   /**
    * The times of the zero samples that were added at the start times of counters. Each directly precedes its real
@@ -86,6 +86,7 @@ export type ExemplarSample = Readonly<{
   labels: Labels
   value: number
   timeMs: number
+  /** Whether the exemplar came with a timestamp of its own. */
   hasTime: boolean
 }>
 

@@ -54,7 +54,9 @@ export class ReusedBuckets {
   #memory: Float64Array = none
   /** The arrays that were taken before, in order. After a reset, each is reused if its offset and length fit again. */
   readonly #arrays: Float64Array[] = []
+  /** The number of arrays taken since the last reset. */
   #taken = 0
+  /** The number of buckets in these arrays. */
   #used = 0
 
   /** From now on, all arrays that have been taken may be overwritten. */

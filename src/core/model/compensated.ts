@@ -4,6 +4,7 @@
  */
 export class Compensated {
   sum = 0
+  /** The rounding errors that `sum` has lost. */
   rest = 0
   set(sum: number, rest: number): void {
     this.sum = sum

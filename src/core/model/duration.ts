@@ -33,6 +33,7 @@ export function parseDuration(text: string): { ms: number; problem: string | nul
     const found = part.exec(text)
     if (found === null) return failed(`not a valid duration string: ${quote(text)}`)
     const digits = found[1]!.replace(/^0+(?=.)/, '')
+    // Go refuses a number above 2^64 − 1 with this message, not as out of range
     if (digits.length > 20 || (digits.length === 20 && digits > '18446744073709551615')) {
       return failed(`not a valid duration string: ${quote(text)}`)
     }

@@ -3,6 +3,7 @@ import { durationMsMax } from './duration.ts'
 const goUnitsMs: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
+  // Go accepts both the micro sign and the Greek letter mu, which look alike
   µs: 1e-3,
   μs: 1e-3,
   ms: 1,

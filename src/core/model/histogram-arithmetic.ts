@@ -1,7 +1,8 @@
 // Arithmetic of native histograms. Every operation returns a new histogram and leaves its arguments unchanged,
 // so that samples can be shared.
 // Source: prometheus model/histogram/float_histogram.go. Sums are compensated (Kahan–Neumaier) wherever Prometheus does
-// so.
+// so: a second number, the `compensation` or `rest`, collects the rounding errors of a count. It is null for a plain
+// histogram. A side is the positive or the negative buckets, and a hint is the field `counterReset`.
 import { counterReset, customBucketsSchema, type CounterReset, type Histogram, type Span } from './histogram.ts'
 import { bucketBound, exponentialBound, isExponentialSchema } from './histogram-bounds.ts'
 import {
@@ -101,6 +102,7 @@ export function subtract(a: Histogram, b: Histogram): Combined<Histogram> | null
   return combine(a, b, -1)
 }
 
+/** a + sign × b, at the lower of the two resolutions. */
 function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> | null {
   const custom = usesCustomBuckets(a)
   if (custom !== usesCustomBuckets(b)) return null
@@ -186,6 +188,10 @@ export function dropWithinZero(side: Side, schema: number, threshold: number): S
   return skip === 0 ? side : { indexes: side.indexes.subarray(skip), counts: side.counts.subarray(skip) }
 }
 
+/**
+ * a + sign × b for each bucket. The spans and `countsA` only allow a shortcut for equal layouts; the spans are null if
+ * the resolution was reduced.
+ */
 function mergeSides(
   spansA: readonly Span[] | null,
   countsA: Float64Array,
@@ -266,6 +272,7 @@ export function mapToBounds(
   let at = 0
   for (let i = 0; i < side.indexes.length; i++) {
     const index = side.indexes[i]!
+    // `target.length` is the bucket that ends at +Inf
     let to = target.length
     if (index < own.length) {
       while (at < target.length && target[at]! < own[index]!) at++
@@ -279,7 +286,7 @@ export function mapToBounds(
   }
 }
 
-/** Converts dense counts and their compensations to spans, without the empty buckets. */
+/** Converts arrays with a count and a compensation for every bucket index to spans, without the empty buckets. */
 export function populated(values: Float64Array, rest: Float64Array): { values: SpannedSide; rest: SpannedSide } {
   const indexes = new Int32Array(values.length)
   const counts = new Float64Array(values.length)
@@ -439,6 +446,7 @@ function compactSide(spans: readonly Span[], counts: Float64Array, emptyMax: num
     index += span.offset
     for (let i = 0; i < span.length && at < counts.length; i++) side.indexes[at++] = index++
   }
+  // The first pass counts the buckets of the result, and the second one fills them
   let length = 0
   let before = 0
   for (let i = 0; i < at; i++) {

@@ -37,6 +37,7 @@ function fractions(): Float64Array {
   const out = new Float64Array(256)
   let power = 1n << bits
   for (let k = 0; k < 256; k++) {
+    // Without 40 of its fraction bits, `power` is 2^(k/256) × 2^120. 50 is the character code of '2': no deviation
     out[k] = Number(power >> 40n) / 2 ** 121 - (deviations.charCodeAt(k) - 50) * 2 ** -53 // both exact but for Number()
     power = (power * root) >> bits
   }
@@ -67,6 +68,7 @@ export function exponentialBound(index: number, schema: number): number {
   const fraction = index - power * perPower
   if (fraction === 0 && power === 1024) return Number.MAX_VALUE
   const scaled = fractions()[fraction << (8 - schema)]! * 2
+  // A subnormal result is scaled in two steps, so that the power of two does not become 0 first
   return power >= -1022 ? scaled * 2 ** power : scaled * 2 ** -1022 * powerOfTwo(power + 1022)
 }
 
@@ -85,7 +87,7 @@ export function bucketBound(index: number, schema: number, customBounds: Float64
   return index >= count ? Infinity : customBounds![index]!
 }
 
-/** The bucket of a lower resolution that contains the bucket `index`. */
+/** The bucket of the lower schema `to` that contains the bucket `index` of the schema `from`. */
 export function reducedIndex(index: number, from: number, to: number): number {
   return Math.floor((index - 1) / 2 ** (from - to)) + 1
 }
@@ -95,7 +97,8 @@ const words = new Uint32Array(double.buffer)
 
 /** The exponential bucket for a positive finite number: the lowest one whose boundary is not below the number. */
 export function exponentialIndex(value: number, schema: number): number {
-  // value = fraction × 2^exponent with the fraction in [0.5, 1)
+  // Splits the bits of the double, so that value = fraction × 2^exponent with the fraction in [0.5, 1). `words[1]` has
+  // the exponent. A subnormal number is first multiplied by 2^54
   double[0] = value < 2 ** -1022 ? value * 2 ** 54 : value
   const exponent = ((words[1]! >>> 20) & 0x7ff) - 1022 - (value < 2 ** -1022 ? 54 : 0)
   words[1] = (words[1]! & 0xfffff) | (1022 << 20)

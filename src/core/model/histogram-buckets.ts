@@ -88,7 +88,7 @@ export function sideOf(histogram: Histogram, polarity: Polarity): Side {
   return { indexes: bucketIndexes(sideSpans(histogram, polarity), counts.length), counts }
 }
 
-/** Converts the counts to a lower resolution by adding neighbouring buckets. */
+/** Converts the counts from the schema `from` to the lower schema `to` by adding neighbouring buckets. */
 export function reduceSide(side: Side, from: number, to: number): Side {
   if (from === to) return side
   assert(to < from, `cannot raise the resolution from schema ${from} to ${to}`)
@@ -152,6 +152,7 @@ export class BucketList {
       this.inclusive[n] = 3
       this.counts[n++] = histogram.zeroCount
     }
+    // A bucket that follows its neighbour reuses that one's bound. NaN means that there is no previous bucket
     let upperBefore = NaN
     let indexBefore = NaN
     for (let i = 0; i < positive.indexes.length; i++) {

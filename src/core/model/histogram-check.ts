@@ -17,6 +17,7 @@ export function checkHistogram(histogram: Histogram): string | null {
   }
   if (!histogram.isFloat) {
     for (let i = 0; i < negativeBuckets.length; i++) sum += negativeBuckets[i]!
+    // Observations of NaN are in the count, but in no bucket
     if (Number.isNaN(histogram.sum)) {
       if (sum > histogram.count)
         return `${sum} observations found in buckets, but the Count field is ${histogram.count}: histogram's observation count should be at least the number of observations found in the buckets`
@@ -67,6 +68,7 @@ function prefixed(prefix: string, problem: string | null): string | null {
   return problem === null ? null : prefix + problem
 }
 
+/** Only the first span may have a negative offset, and only if `firstOffset` is 'signed'. */
 function checkSpans(spans: readonly Span[], bucketCount: number, firstOffset: 'signed' | 'unsigned'): string | null {
   let needed = 0
   for (let i = 0; i < spans.length; i++) {

@@ -97,6 +97,7 @@ export class ClassicHistogram {
       customBounds: customBounds.length === 0 ? null : customBounds,
       counterReset: counterReset.unknown,
     }
+    // Removes empty buckets. As in Prometheus, an integer histogram keeps up to two in a row between populated ones
     return success(compact(histogram, isFloat ? 0 : 2))
   }
 }

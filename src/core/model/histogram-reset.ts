@@ -21,6 +21,7 @@ export function detectReset(current: Histogram, previous: Histogram): boolean {
   if (current.zeroThreshold === previous.zeroThreshold) {
     if (current.zeroCount < previous.zeroCount) return true
   } else {
+    // Widens the previous zero bucket to the current threshold. It becomes wider if that would cut a populated bucket
     const wider = zeroCountFor(previous, null, current.zeroThreshold)
     if (wider.threshold !== current.zeroThreshold || current.zeroCount < wider.count) return true
   }
@@ -38,6 +39,7 @@ export function detectReset(current: Histogram, previous: Histogram): boolean {
       for (let i = 0; i < now.length; i++) if (now[i]! < before[i]!) return true
       continue
     }
+    // The layouts differ. Compares the buckets outside the current zero bucket, at the current resolution
     const a = dropWithinZero(sideOf(current, polarity), current.schema, current.zeroThreshold)
     const b = dropWithinZero(
       reduceSide(sideOf(previous, polarity), previous.schema, current.schema),
@@ -63,7 +65,7 @@ function fellOnCommonBounds(current: Histogram, previous: Histogram): boolean {
   return false
 }
 
-/** The histogram's counts, added up into the coarser buckets of `bounds`, without compensation. */
+/** The histogram's counts, added up into the coarser buckets of `bounds`, without Kahan summation. */
 function plainSums(histogram: Histogram, bounds: Float64Array): Float64Array {
   const side = sideOf(histogram, 'positive')
   const own = histogram.customBounds ?? noBuckets

@@ -1,5 +1,7 @@
 // Sums of native histograms with compensated rounding (Kahan–Neumaier) in every count. Source: prometheus
 // FloatHistogram.KahanAdd.
+//
+// The `compensation`, or `rest`, of a count collects its rounding errors. A side is the positive or negative buckets.
 import { unpooled } from './bucket-pool.ts'
 import { Compensated } from './compensated.ts'
 import { counterReset, type Histogram } from './histogram.ts'
@@ -60,6 +62,7 @@ export function addToSum(sum: HistogramSum, other: Histogram): Combined<Histogra
   let value: MutableHistogram = { ...a, isFloat: true, counterReset: resetCollision ? counterReset.unknown : hint }
   let compensation: MutableHistogram = { ...sum.compensation }
   if (!custom) {
+    // Widens both zero buckets to the same threshold
     const zero = reconcileZero(value, compensation, other)
     value = { ...zero.value }
     compensation = { ...zero.compensation! }
@@ -79,6 +82,7 @@ export function addToSum(sum: HistogramSum, other: Histogram): Combined<Histogra
   compensation.sum = kahan.rest
   if (custom) {
     if (!boundsMatch(a.customBounds, other.customBounds)) {
+      // Adds both histograms into the coarser buckets whose bounds they share, and keeps those that are not empty
       const bounds = commonBounds(a.customBounds, other.customBounds)
       const values = new Float64Array(bounds.length + 1)
       const rest = new Float64Array(bounds.length + 1)
@@ -108,6 +112,7 @@ export function addToSum(sum: HistogramSum, other: Histogram): Combined<Histogra
     const theirs = reduceCompensated(sideOf(other, polarity), null, other.schema, schema)
     let otherSide = theirs.side
     let otherRest = theirs.rest
+    // The zero count already includes the first buckets. Their compensations are dropped with them
     const kept = dropWithinZero(otherSide, schema, value.zeroThreshold)
     if (kept !== otherSide && otherRest !== null)
       otherRest = otherRest.subarray(otherSide.counts.length - kept.counts.length)
@@ -138,6 +143,7 @@ export function finishSum(sum: HistogramSum): Histogram {
   return added === null ? sum.value : added.result
 }
 
+/** Adds the sides `own` and `other` bucket by bucket, and stores the result in `value` and `compensation`. */
 function addSideToSum(
   value: MutableHistogram,
   compensation: MutableHistogram,
@@ -174,6 +180,7 @@ function addSideToSum(
     }
     n++
   }
+  // Reuses the spans if the sum has the same buckets as before
   const spans =
     n === own.indexes.length && own.counts === sideCounts(value, polarity)
       ? sideSpans(value, polarity)
@@ -182,6 +189,7 @@ function addSideToSum(
   setSide(compensation, polarity, { spans, counts: n === rest.length ? rest : rest.slice(0, n) })
 }
 
+/** Converts a side and its compensations from the schema `from` to the lower schema `to`. */
 function reduceCompensated(
   side: Side,
   rest: Float64Array | null,

@@ -6,6 +6,7 @@ import { compact, usesCustomBuckets } from './histogram-arithmetic.ts'
 import { BucketList } from './histogram-buckets.ts'
 import { formatFloatG } from './number-text.ts'
 
+// The brackets of a bucket, indexed by `BucketList.inclusive`, which says which bounds belong to it
 const openings = ['(', '[', '(', '[']
 const closings = [']', ')', ')', ']']
 
@@ -31,6 +32,7 @@ export function printHistogram(histogram: Histogram): string {
 }
 
 export function printTestHistogram(histogram: Histogram): string {
+  // The test format has one span for each side, so all gaps are filled with empty buckets
   const whole = compact(histogram, Number.MAX_SAFE_INTEGER)
   const parts: string[] = []
   if (whole.schema !== 0) parts.push(`schema:${whole.schema}`)

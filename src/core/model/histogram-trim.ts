@@ -82,6 +82,7 @@ export function trimHistogram(histogram: Histogram, at: number, keepBelow: boole
 /** The part of a bucket that is kept: its count, and the estimated mean of its observations. */
 type Part = Readonly<{ count: number; middle: number }>
 
+/** Splits the zero bucket. If only one side of the histogram is populated, the bucket is assumed to end at 0. */
 function splitZero(
   histogram: Histogram,
   at: number,
@@ -135,6 +136,7 @@ function splitInfinite(lower: number, upper: number, count: number, at: number, 
   return at >= lower ? { count, middle: at } : { count: 0, middle: finite(lower) }
 }
 
+/** The estimated mean of a bucket's observations: the arithmetic middle if `linear`, otherwise the geometric one. */
 function middle(lower: number, upper: number, positive: boolean, linear: boolean): number {
   const open = (x: number): boolean => x === Infinity || x === -Infinity
   if (open(lower)) return open(upper) ? 0 : upper > 0 ? upper / 2 : upper

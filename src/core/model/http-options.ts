@@ -26,14 +26,16 @@ export type HttpClientOptions = Readonly<{
   >
 }>
 
-/** For connections with HTTP/1.1. Infinity: no further limit. */
+/** For connections with HTTP/1.1. Infinity means that only the client's own limit applies. */
 export type ConnectionLimits = Readonly<{
+  /** How long an unused connection stays open. */
   idleMs: number
   idlePerHostMax: number
   connectTimeoutMs: number
   handshakeTimeoutMs: number
 }>
 
+/** Prometheus' `tls_config`. A text that is not set is ''. */
 export type TlsOptions = Readonly<{
   ca: string
   caFile: string

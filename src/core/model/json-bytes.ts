@@ -4,6 +4,8 @@
 //
 // Numbers, times and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go and
 // util/jsonutil.
+//
+// Bytes are given as ASCII codes:  34 "   44 ,   45 -   46 .   48 0   58 :   91 [   92 \   93 ]   123 {   125 }
 import { viewOf } from '../base/byte-ranges.ts'
 import { labelTexts } from './label-texts.ts'
 import type { Labels } from './labels.ts'
@@ -17,10 +19,11 @@ export const jsonPageBytesMin = 4096
 const pieceLength = 512
 
 export class JsonBytes {
-  /** The current page and the next position in it, for loops that write whole rows. They must call `room` first. */
+  /** The current page. Loops of callers may write to it directly, after they have called `room`. */
   bytes: Uint8Array
   /** A view of the same page. */
   view: DataView
+  /** The next position in the current page. */
   at = 0
   readonly #pages: PageSource
   readonly #parts: Uint8Array[] = []
@@ -160,6 +163,7 @@ export class JsonBytes {
 
   /** `{"name":"value",…}` */
   labels(labels: Labels): void {
+    // Copies the text from a cache if it is there. 'wanted' means that the cache would like to keep the text
     const known = labelTexts.write(labels, this)
     if (known === 'written') return
     this.room(1)
@@ -261,6 +265,7 @@ export function writeSample(bytes: Uint8Array, start: number, value: number): nu
   let at = start
   bytes[at++] = 34
   const size = Math.abs(value)
+  // The second test excludes −0, which keeps its sign below
   if (size < 1e15 && (value !== 0 || 1 / value > 0)) {
     if (Math.floor(size) === size) {
       if (value < 0) bytes[at++] = 45

@@ -2,7 +2,7 @@
 //
 //   ┌ name length <uvarint> │ name <UTF-8> │ value length <uvarint> │ value <UTF-8> ┐ … per label, in byte order of the names
 //
-// Series are announced to the storage, looked up, and assigned to shards in this form.
+// Series are sent to the storage, looked up, and assigned to shards in this form.
 // So neither scraping nor remote write needs JavaScript strings for a series that is already known.
 import { ByteReader, ByteWriter } from '../base/bytes.ts'
 import { limits } from '../base/limits.ts'
@@ -80,7 +80,8 @@ function finishHash(hash: number, rest: number, length: number): number {
 /**
  * The hash that assigns a series to a shard.
  * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard, and a
- * replica tag (replica-tag.ts), so that both servers of an HA pair write to the same log.
+ * replica tag, so that both servers of an HA pair write to the same log. That tag is a label with an empty name, which
+ * says which of the two servers sent the series (replica-tag.ts).
  * The argument must contain exactly the canonical label bytes of the series.
  */
 export function placementHash({ bytes, view, length: end }: ByteWriter): number {
@@ -95,6 +96,7 @@ export function placementHash({ bytes, view, length: end }: ByteWriter): number 
       i = more.position
     }
     const nameStart = i
+    // The name is empty, `le` or `quantile`
     const skip =
       length === 0 ||
       (length === 2 && bytes[nameStart] === 0x6c && bytes[nameStart + 1] === 0x65) ||

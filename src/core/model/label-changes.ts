@@ -1,6 +1,6 @@
 import { compareText, type Labels } from './labels.ts'
 
-/** Names and values to set, sorted by name; an empty value removes the label. */
+/** Labels to set, as `[name, value, name, value, …]` sorted by name. An empty value removes the label. */
 export type LabelChanges = readonly string[]
 
 /** Applies changes to labels in one pass. */

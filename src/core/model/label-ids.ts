@@ -4,7 +4,7 @@ import { firstCapacity } from '../base/grow-column.ts'
 import type { Labels } from './labels.ts'
 import type { SampleColumns, SeriesSet } from './samples.ts'
 
-/** The series that a selector has found in a part of the data. All of them have different labels. */
+/** The series that a selector has found in one part of the data, such as a block. Their labels all differ. */
 export interface PartSet extends SeriesSet {
   /** Within a thread, sets with the same id have the same labels at each index. Their samples may differ. */
   readonly selectionId?: number | undefined
@@ -45,7 +45,9 @@ const textBytes = 80
 /** Assigns the ids 1, 2, 3 … to texts. */
 export class LabelIds {
   readonly #ids = new Map<string, number>()
+  /** The text of each id. Index 0 is only a placeholder. */
   readonly #texts: string[] = ['']
+  /** The estimated memory of all texts. */
   sizeBytes = 0
 
   of(text: string): number {

@@ -11,6 +11,7 @@ const compareMax = 24
  * lists are compared by identity. A list is cached only if its first label set is expected to recur (`isExpected`).
  */
 const sortedBefore: { labels: readonly Labels[]; rows: Int32Array }[] = []
+/** The number of cached lists. */
 const sortedBeforeMax = 4
 /** Shorter lists are not cached, because sorting them is cheap. */
 const rememberedMin = 64
@@ -38,7 +39,10 @@ function isSame(some: readonly Labels[], others: readonly Labels[]): boolean {
   return true
 }
 
-/** Sorts rows[from, to). The label sets of these rows are equal before `depth`. */
+/**
+ * Sorts rows[from, to), which are indexes into `labels`. A label set is a flat array of names and values, and those of
+ * these rows are equal before the index `depth`.
+ */
 function sortRange(labels: readonly Labels[], rows: Int32Array, from: number, to: number, depth: number): void {
   let at = depth
   // Texts that all label sets have in common need no groups

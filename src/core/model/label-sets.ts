@@ -1,5 +1,5 @@
 // Stores distinct label sets as ids in one column. They are compared as numbers, so a million label sets need no
-// strings of their own.
+// strings of their own. An id is the number that `LabelIds` has given to a label's name or value.
 import { growTo } from '../base/grow-column.ts'
 import { IdList, LabelIds } from './label-ids.ts'
 import { type Labels, labelValue } from './labels.ts'
@@ -8,12 +8,15 @@ export class LabelSets {
   /** Number of sets, which are numbered from 0. */
   count = 0
   readonly #ids: LabelIds
-  // V8 allocates arrays of up to 64 bytes in its own heap, many times faster than longer ones
+  /**
+   * The ids of all sets, one set after the other. The arrays begin small, because V8 allocates those of up to 64 bytes
+   * in its own heap, many times faster than longer ones.
+   */
   #column = new Uint32Array(16)
   /** Start of the ids of each set, and the end of the last one. */
   #starts = new Uint32Array(9)
   #hashes = new Uint32Array(8)
-  /** Hash table with open addressing: set + 1, 0 = free. */
+  /** A hash table with open addressing. An entry is the number of a set plus 1, or 0 if it is free. */
   #table = new Uint32Array(16)
 
   constructor(ids: LabelIds) {
@@ -136,6 +139,7 @@ export class LabelSetNumbers {
   #push(text: string): void {
     const list = this.#list
     const at = list.length
+    // If the previous set had the same text here, its id is still in the list
     if (at < this.#texts.length && this.#texts[at] === text) list.length++
     else {
       this.#texts[at] = text

@@ -13,7 +13,7 @@ const overrun = 7
 type Output = { readonly view: DataView; at: number; room(count: number): void }
 
 class LabelTexts {
-  /** Limit of the kept texts. */
+  /** The limit for all cached texts together. Further ones are not cached. */
   bytesMax = 8 << 20
   /** Number of the text of each announced label set; 0: it has none yet. */
   readonly #texts = new Map<Labels, number>()

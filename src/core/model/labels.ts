@@ -158,7 +158,7 @@ export function valuesKey(labels: Labels, names: readonly string[]): string {
 
 /**
  * Escapes a text for a key whose parts are separated by U+00FF. Unlike the byte 0xff in UTF-8, that character (ÿ) is
- * legal in labels.
+ * legal in labels. NUL is the escape character: NUL becomes NUL and `0`, and U+00FF becomes NUL and `1`.
  */
 export function keyPart(text: string): string {
   return text.includes('\xff') || text.includes('\0')

@@ -83,6 +83,7 @@ export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
 /** Estimates the memory of a pattern. The constants are rough sizes in bytes of a text, a glob and the matcher. */
 function measurePattern(source: string): number {
   const shape = regexShape(source)
+  // RE2 compiles such a pattern twice: without and with anchors
   if (shape === null) return 2 * regexBytes(source)
   const textsBytes = (texts: readonly string[]): number => texts.reduce((sum, text) => sum + 150 + 4 * text.length, 0)
   const dottedBytes = shape.dotted.reduce(
@@ -123,6 +124,7 @@ class ReadyMatcher implements CompiledMatcher {
   readonly isAllMatch: boolean
   readonly isNegative: boolean
 
+  /** The arguments become the fields of the same names, which `CompiledMatcher` describes. */
   constructor(
     matcher: Matcher,
     matches: Test,
@@ -187,6 +189,7 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
     ...dottedPrefixes(shape.dotted),
     ...shape.globs.map((glob) => (glob.gaps[0] === 'none' ? (glob.literals[0] ?? '') : '')),
   ]
+  // The alternative `.*` matches every value
   const all = shape.globs.some((glob) => glob.literals.length === 0 && glob.gaps[0] === 'any')
   return ready(all ? () => true : alternativesTest(shape), null, all ? '' : commonPrefix(starts), all)
 }
@@ -246,6 +249,7 @@ function literalsTest(literals: readonly string[]): Test {
 
 /** Tests literals with wildcards between them. Taking the first occurrence of each literal needs no backtracking. */
 function globTest({ literals, gaps }: Glob): Test {
+  // `gaps[i]` precedes `literals[i]`, and `gaps[count]` follows the last literal
   const count = literals.length
   if (count === 0) return gaps[0] === 'some' ? (text) => text !== '' : () => true
   const first = literals[0]!

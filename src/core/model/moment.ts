@@ -23,6 +23,7 @@ export function momentOf(ms: number): Moment {
   return Object.freeze({ ms: Math.floor(ms), nanos: 0, offsetMinutes: 0 })
 }
 
+/** Groups 1 to 6 are year to second, 7 is the fraction, 8 is `Z`, and 9 to 11 are the zone's sign, hours, minutes. */
 const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(?:([Zz])|([+-])(\d\d):?(\d\d))$/
 
 /** Parses RFC 3339; null if the text or the date is invalid. Digits after the ninth are cut off. */
@@ -47,6 +48,7 @@ export function parseMoment(text: string): Moment | null {
   const moment = {
     ms: seconds * 1000 + Math.floor(fraction / 1e6),
     nanos: fraction % 1e6,
+    // Turns the −0 of `-00:00` into 0
     offsetMinutes: offsetMinutes === 0 ? 0 : offsetMinutes,
   }
   return Object.freeze(moment)

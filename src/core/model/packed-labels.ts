@@ -2,7 +2,8 @@ import type { Labels } from './labels.ts'
 
 /**
  * Label sets in which each distinct string is stored once, so that they are cheap to send to other threads.
- * Set i has the strings refs[ends[i − 1]] … refs[ends[i]].
+ * `refs` has the names and values of all sets, as indexes into `strings`. Those of set i are in the range
+ * [ends[i − 1], ends[i]) of `refs`; the first set begins at 0.
  */
 export type PackedLabels = Readonly<{ strings: readonly string[]; refs: Uint32Array; ends: Uint32Array }>
 

@@ -81,9 +81,10 @@ const usual = new RegExp(String.raw`^(?:${term}|\((?:${term})*\)[*+?]?)*$`)
  */
 const isCertainlyValid = (source: string): boolean => source.length <= 500 && usual.test(source)
 
+/** Compiled patterns. `threadCaches.compiled` adds the entries, and empties the map at its memory limit. */
 const remembered = new Map<string, Re2Regex>()
 const keyOf = (source: string, anchored: boolean): string => (anchored ? '^' : ' ') + source
-/** The memory of a compiled pattern after some use. The rest of what compiling takes is garbage. */
+/** The memory of a compiled pattern after some use: `fixed` bytes, plus a `share` of what compiling it takes. */
 const keptBytes = { fixed: 20_000, share: 0.2 }
 
 function compiledRegex(source: string, anchored: boolean): Re2Regex {
@@ -114,6 +115,7 @@ function compilePattern(pattern: string, source: string): RE2JS {
 class Re2Regex implements Regex {
   readonly source: string
   readonly anchored: boolean
+  /** Null until its first use, if compiling was put off. */
   #program: RE2JS | null
   #names: Record<string, number> | null = null
   constructor(source: string, anchored: boolean, program: RE2JS | null) {

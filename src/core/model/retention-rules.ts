@@ -8,6 +8,7 @@ export type RetentionRule = Readonly<{
   /** The selector as the user wrote it, for display. A rule for all series has '', and no matchers. */
   match: string
   matchers: readonly Matcher[]
+  /** How long the samples of these series are kept. */
   timeMs: number
 }>
 
@@ -53,6 +54,7 @@ export function selectsAllOf(outer: readonly Matcher[], inner: readonly Matcher[
     return narrower.some((narrow) => {
       if (narrow.name !== wide.name) return false
       if (narrow.kind === wide.kind && narrow.value === wide.value) return true
+      // `setMatches` is the finite list of values that a matcher accepts, or rejects if it is negative; else null
       if (!narrow.isNegative && narrow.setMatches !== null) return narrow.setMatches.every(wide.matches)
       return wide.isNegative && wide.setMatches !== null && !wide.setMatches.some(narrow.matches)
     })
@@ -60,7 +62,7 @@ export function selectsAllOf(outer: readonly Matcher[], inner: readonly Matcher[
 }
 
 /**
- * Earlier sets of rules that keep every sample. During a delay, a sample is removed only if all earlier sets remove it
- * too, and a set without rules removes nothing.
+ * A list of earlier sets of rules that keeps every sample. Until `delayMs` has passed after a change, a sample is
+ * removed only if all earlier sets remove it too. This list has one set without rules, which removes nothing.
  */
 export const keepEverything: readonly (readonly RetentionRule[])[] = [[]]

@@ -58,6 +58,7 @@ export class SampleColumns {
     return this.histograms === null && this.startTimes === null && this.weights === null
   }
 
+  /** Makes room for `more` samples. This may replace the arrays. */
   reserve(more: number): void {
     const need = this.length + more
     if (need <= this.times.length) return
@@ -153,7 +154,7 @@ export type SelectQuery = SelectHints &
     endMs: number
     /**
      * Called with the amount of work while labels are searched, which may take long. It throws if the result is not
-     * needed any more.
+     * needed any more. With `mayPause`, the thread may apply new samples and run other queries within the call.
      */
     tick?: (work: number, mayPause: boolean) => void
     /**
@@ -180,7 +181,7 @@ export function lastWindowEnd({ firstEndMs, stepMs, widthMs }: StepWindows, time
 export interface SeriesSet {
   readonly length: number
   labels(index: number): Labels
-  /** When a series was created. If it is null or missing, this is unknown for all series. */
+  /** When a series was created, in microseconds. If it is null or missing, this is unknown for all series. */
   createdUs?(index: number): number | null
   /** Whether the series are in the order of their creation even if this was not asked for. */
   readonly isInCreationOrder?: boolean

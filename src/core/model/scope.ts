@@ -71,5 +71,6 @@ export function tenantsOf(matchers: readonly Matcher[], label: string): readonly
   const chosen = own.find((one) => one.kind === '=' && new Scope(own).includes([label, one.value]))
   const { kind, value = '' } = chosen ?? own[0] ?? {}
   if (kind !== '=~') return kind === '=' && value !== '' ? [value] : []
+  // Splits the pattern at each `|` that is not escaped, and removes the escapes
   return (value.match(/(?:\\.|[^\\|])+/gs) ?? []).map((escaped) => escaped.replace(/\\(.)/gs, '$1'))
 }

@@ -18,8 +18,8 @@ export type SeriesLimits = Readonly<{ seriesMax: number; labels: readonly LabelL
 export const noSeriesLimits: SeriesLimits = { seriesMax: 0, labels: [] }
 
 /**
- * The limits as a record carries them to its shard. `headBytesMax` is the memory for the series of this one shard, or
- * Infinity.
+ * The limits as a log record carries them to its shard. `shards` is the number of shards that share them.
+ * `headBytesMax` is the memory for the series of this one shard, or Infinity.
  */
 export type ShardLimits = SeriesLimits & Readonly<{ shards: number; headBytesMax: number; accounting?: Accounting }>
 
@@ -103,7 +103,7 @@ export function sourceOf(sample: readonly Labels[]): SeriesSource | null {
 }
 
 /**
- * Numbers the causes of refusals from 1, so that a column can hold them. Only the newest `causesMax` are kept. With
+ * Numbers the causes of refusals from 1, so that a typed array can hold them. Only the newest `causesMax` stay. With
  * more causes than that, each refusal may take a new number, so numbers wrap around before they outgrow 31 bits.
  */
 export class CauseTable<T> {

@@ -3,6 +3,7 @@
 // So the marker is recognized with and without this bit. Nothing else writes 0x7ff8000000000002: Prometheus' ordinary
 // NaN ends in 1, and JavaScript's in 0. Encoders always write the exact marker.
 
+// The upper and the lower 32 bits of the marker. In the upper half, the quiet bit is 0x00080000
 export const staleHigh = 0x7ff00000
 export const staleLow = 2
 
@@ -27,6 +28,7 @@ const scratchBits = new Uint32Array(scratch.buffer)
 
 /** Whether a single number is the staleness marker. */
 export function isStale(value: number): boolean {
+  // Only a NaN differs from itself
   if (value === value) return false
   scratch[0] = value
   return isStaleAt(scratchBits, 0)

@@ -11,9 +11,11 @@ import { freeColumn } from '../base/short-lived-columns.ts'
 const nothing = new Uint8Array(0)
 const acceptsAll = (): boolean => true
 
-/** The most free pieces that are kept, the size of the largest one, and their total size. Larger pieces are freed. */
+/** The number of free pieces that are kept. */
 const sparesMax = 8
+/** A larger piece is freed, not kept. */
 const spareBytesMax = 32 << 20
+/** The total size of the free pieces. */
 const allSparesBytesMax = 64 << 20
 /** After this number of bodies, pieces that none of them needed are dropped. */
 const roundBodies = 64
@@ -25,6 +27,7 @@ export class BodyMemory {
   #spares: Uint8Array<ArrayBuffer>[] = []
   /** The total size of `#spares`. */
   #held = 0
+  /** The number of pieces given back in this round, which ends after `roundBodies`. */
   #bodies = 0
   /** Size of the largest body in this round of bodies, and in the previous one. */
   #largest = 0
@@ -73,6 +76,7 @@ export class BodyMemory {
   give(piece: Uint8Array<ArrayBuffer>, used: number): void {
     this.#largest = Math.max(this.#largest, used)
     if (++this.#bodies >= roundBodies) {
+      // At the end of a round, drops the pieces of more than four times its largest body
       const needed = Math.max(this.#largest, 4096) * 4
       this.#largestBefore = this.#largest
       this.#bodies = this.#largest = 0

@@ -9,6 +9,7 @@ import { PromhiveError } from '../base/errors.ts'
 import { stepsWhile, type Steps } from '../base/steps.ts'
 import type { Disk, DiskSpace } from './disk.ts'
 
+/** The reserve as a share of the disk's total size. */
 const reserveShare = 0.1
 /** Caps the reserve. On a large disk, a fixed share would hold up merges while there is still room for weeks. */
 const reserveBytesMax = 2 ** 30

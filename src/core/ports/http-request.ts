@@ -12,6 +12,7 @@ import { parseHttpUrl } from './http-url.ts'
  */
 export interface Secrets {
   /**
+   * Returns `text` unless it is '', otherwise the content of the file at `path`; '' if neither is given.
    * @param purpose name of the secret in error messages, such as `authorization credentials`. Throws PromhiveError
    * CONFIG_INVALID.
    */
@@ -125,6 +126,7 @@ export function requestHeaders(
   const headers: RequestHeaders = { list: [], authorized: false, host: false }
   const { list } = headers
   const droppedBody = hop.body === undefined && request.body !== undefined
+  // Whether the request has its own User-Agent and Accept-Encoding
   let agent = false
   let encoding = false
   for (const name in request.headers) {

@@ -12,6 +12,7 @@ const standInEnd = '.as-written.invalid'
 /** Finds the host: [scheme, slashes and user, host]. */
 const authority = /^((?:https?:)?\/\/(?:[^/?#]*@)?)(\[[^\]/?#]*\]|[^:/?#[\]]*)/i
 const plainHost = /^[\w\-.~!$&'()*+,;=]+$/
+/** An IPv6 address with a zone: `[fe80::1%eth0]`, where the `%` may be escaped as `%25`. */
 const zoned = /^\[([0-9a-f:.]+)%(?:25)?([\w\-.~]+)\]$/i
 const ipv4 = /^(?:25[0-5]|2[0-4]\d|1?\d?\d)(?:\.(?:25[0-5]|2[0-4]\d|1?\d?\d)){3}$/
 
@@ -22,6 +23,7 @@ export function parseHttpUrl(text: string, base?: URL): URL | null {
   if (all === undefined) return /^https?:/i.test(text) ? null : withHost(URL.parse(text, from))
   // Browsers skip an empty host, treat \ as /, and remove tabs. Each of these would change the host
   if (host === '' || /[\s\\]/.test(all)) return null
+  // The result stands unless the URL class has refused the host, or has rewritten it as an IPv4 address
   const url = URL.parse(text, from)
   if (url !== null && (!ipv4.test(url.hostname) || url.hostname === host)) return url
   if (!plainHost.test(host!) && !zoned.test(host!)) return null
@@ -42,6 +44,7 @@ export function hostHeader(url: URL): string {
 }
 
 const hrefOf = Object.getOwnPropertyDescriptor(URL.prototype, 'href')!.get as (this: URL) => string
+/** The URL's text with the stand-in, bypassing the `href` that `withHost` has overridden. */
 function ownHref(url: URL): string {
   return hrefOf.call(url)
 }

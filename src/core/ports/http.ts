@@ -48,7 +48,7 @@ export type HttpRequest = Readonly<{
   /**
    * Memory for the body. `response.body` is then a view of it, which is valid until the buffer is used again or freed.
    * Must not be used before the response is there.
-   * A BodyStream gets the bytes as they arrive; do not request compression with it.
+   * A `BodyStream` stores nothing, and gets the bytes as they arrive; do not request compression with it.
    */
   into?: BodyBuffer
   /**

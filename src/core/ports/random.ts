@@ -9,6 +9,7 @@ export interface Random extends Rng {
 /** A UUID of version 4. */
 export function randomId(random: Random): string {
   const bytes = random.bytes(16)
+  // Sets the bits for the version and the variant
   bytes[6] = (bytes[6]! & 0x0f) | 0x40
   bytes[8] = (bytes[8]! & 0x3f) | 0x80
   return Buffer.from(bytes)

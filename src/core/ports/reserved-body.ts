@@ -27,6 +27,7 @@ export class ReservedBody extends BodyBuffer {
   /** To be called before the body is used. If bytes were dropped, ends the query's attempt and throws. */
   checkComplete(): void {
     if (this.#droppedBytes === 0) return
+    // Called only to record how much memory the next attempt needs
     this.#reservation.tryReserve(this.#droppedBytes * this.#expansion)
     this.#reservation.restart()
     throw memoryShortage()

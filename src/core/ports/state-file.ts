@@ -9,10 +9,13 @@ import { directoryOf, replaceFile, replaceFileAsync, type Disk } from './disk.ts
 
 /** A new kind of file needs only `shape`. The other fields exist to describe formats that were already released. */
 export type StateFormat<T> = Readonly<{
+  /** Validates the parsed JSON, and returns it as a T. */
   shape: Shape<T>
   /** The text that the checksum covers; by default, all other fields as JSON. */
   checked?: (state: T) => string
+  /** The name of the field with the checksum. Default: `check`. */
   checkKey?: string
+  /** Whether this state is accepted without a checksum. */
   mayLackCheck?: (state: T) => boolean
 }>
 

@@ -2,7 +2,8 @@
 export interface Watcher {
   /**
    * Calls `changed` after a file in the directory was created, changed or removed. If the directory cannot be watched,
-   * or not any more, calls `failed`, at once or later, and ends the watch.
+   * or not any more, calls `failed`, at once or later, and ends the watch. `isShortage` means that a resource is
+   * short, such as file descriptors, so that a later attempt may succeed.
    */
   watch(directory: string, changed: () => void, failed: (why: string, isShortage: boolean) => void): Watch
 }

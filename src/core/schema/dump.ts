@@ -18,8 +18,10 @@ export class DumpMap {
   }
 }
 
+/** Long texts and flow lists are broken into lines once they pass this column. */
 const widthMax = 80
 
+/** `printYamlSteps` yields after writing this many parts, so that other work can run. */
 const partsPerStep = 2_000
 
 export function printYaml(root: Dump): string {
@@ -104,6 +106,7 @@ class Writer {
     const isKey = position === 'key'
     const inFlow = position === 'flow'
     const facts = analyse(value)
+    // YAML 1.1 would read a text such as `1:30` as a number in base 60
     const canBePlain = resolved.tag === '!!str' && !/^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/.test(value)
     if (value.includes('\n')) {
       if (facts.block && !inFlow && !isKey) this.#literal(value, indent + 2)
@@ -142,6 +145,7 @@ class Writer {
     }
     this.#write(run)
   }
+  /** Writes text in double quotes, with escapes. */
   #double(text: string, indent: number, mayBreak: boolean): void {
     this.#write('"')
     let spaces = false
@@ -165,6 +169,7 @@ class Writer {
     }
     this.#write(`${run}"`)
   }
+  /** Writes a block after `|`. The header has the indentation if needed, and says whether final line ends are kept. */
   #literal(text: string, indent: number): void {
     const hint = /^[ \n]/.test(text) ? '2' : ''
     const chomp = !text.endsWith('\n') ? '-' : text === '\n' || text.endsWith('\n\n') ? '+' : ''
@@ -227,6 +232,7 @@ function isPrintable(char: string): boolean {
 /** The YAML styles that can represent a text. */
 function analyse(text: string): { blockPlain: boolean; flowPlain: boolean; single: boolean; block: boolean } {
   if (text === '') return { blockPlain: true, flowPlain: false, single: true, block: false }
+  // `flow` and `block` become true if the text has characters that need quotes inside or outside of brackets
   let flow = /^(---|\.\.\.)/.test(text)
   let block = flow
   if (/^[#,[\]{}&*!|>'"%@`]/.test(text) || /^-(\s|$)/.test(text)) flow = block = true

@@ -1,7 +1,7 @@
 // Hints in plain words for the usual mistakes in a file. They follow Prometheus' error messages, which name Go's types.
 import { nearestName } from './problem.ts'
 
-/** The parts of a schema that lead to the sections within it. */
+/** The parts of a schema that lead to the sections within it: a section's `fields`, or a list's or map's `item`. */
 type Section = Readonly<{ fields?: Keys; item?: object }>
 type Keys = Readonly<Record<string, Readonly<{ schema: object }>>>
 
@@ -39,6 +39,7 @@ export function unknownKeyHint(name: string, keys: Keys, path: string): string {
   const otherFile = path === '' ? otherFiles.find((file) => file.keys.includes(name)) : undefined
   if (otherFile !== undefined) return otherFile.hint
 
+  // The subsections that have such a key
   const owners = Object.entries(keys).flatMap(([key, { schema }]) => {
     const { fields, item } = schema as Section
     if (Object.hasOwn(fields ?? {}, name)) return key

@@ -1,5 +1,8 @@
 // The HTTP client settings, which all sections with a client share.
 // Source: prometheus/common config.HTTPClientConfig.
+//
+// Texts such as 'config.plain' are the Go types that Prometheus names in its error messages. `report` takes the key
+// that a problem concerns, or null for the whole section.
 import type { HttpClientOptions, OAuth2Options, TlsOptions, TlsVersion } from '../model/http-options.ts'
 import {
   address,
@@ -280,6 +283,7 @@ export function checkHttpClient<V extends HttpClientValue>(value: V, report: Rep
   }
   checkProxy(value, report)
   if (authorization === value.authorization) return value
+  // The token has moved to `authorization`, so its old keys are emptied
   return { ...value, authorization, bearer_token: field(secret()).initial(), bearer_token_file: '' }
 }
 

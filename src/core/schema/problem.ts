@@ -66,6 +66,7 @@ export function nearestName(name: string, known: Iterable<string>): string | nul
 /** The number of insertions, deletions, replacements and swaps of neighbours that convert one text to the other. */
 function editDistance(a: string, b: string): number {
   if (a.length > 100 || b.length > 100) return a === b ? 0 : 100
+  // Rows of the usual table: entry j of row i is the distance between the first i of `a` and the first j of `b`
   let beforeLast: number[] = []
   let last = Array.from({ length: b.length + 1 }, (_, j) => j)
   for (let i = 1; i <= a.length; i++) {

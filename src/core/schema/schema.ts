@@ -91,6 +91,7 @@ export class Reader {
   /** The major version of go-yaml whose messages are imitated. */
   readonly yamlVersion: 2 | 3
   #valuesRead = 0
+  /** For each struct or map that was read: its node, its path, and whether it has a problem. */
   readonly #places = new Map<object, { node: YamlNode; path: string; broken: boolean }>()
 
   constructor(
@@ -109,7 +110,10 @@ export class Reader {
     return ++this.#valuesRead % valuesPerStep === 0
   }
 
-  /** The message about a duplicate key, in the words of the go-yaml version that Prometheus uses for such files. */
+  /**
+   * The message about a duplicate key, in the words of the go-yaml version that Prometheus uses for such files.
+   * `typeName` is '' for a map with arbitrary keys.
+   */
   alreadySet(name: string, typeName: string, firstAt: number): string {
     if (this.yamlVersion === 3)
       return `mapping key ${quote(name)} already defined at line ${this.tree.place(firstAt).line}`
@@ -189,7 +193,7 @@ function joinPath(path: string, key: string): string {
 
 /** Reports "cannot unmarshal !!str `abc` into int", the message of go-yaml. */
 function mismatch(node: YamlNode, reader: Reader, path: string, into: string, hint: string): undefined {
-  // The value may be a secret in the wrong place
+  // Text from an environment variable is not quoted, because it may be a secret in the wrong place
   if (node.tag === expandedTag)
     return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`, hint)
 
@@ -345,6 +349,7 @@ export function uint64(): Schema<number | bigint> {
       if (isNull(node)) return 0
       const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
       const isFinite = resolved?.tag === '!!int' || (resolved?.tag === '!!float' && Number.isFinite(resolved.value))
+      // Anything that is not a finite number becomes -1, which the next check refuses
       const value = isFinite
         ? BigInt(typeof resolved.value === 'number' ? Math.trunc(resolved.value) : resolved.value)
         : -1n

@@ -6,7 +6,11 @@ import type { ValueOf } from './schema.ts'
 
 const sessionNames = /^[\w+=,.@-]{2,64}$/
 
-/** AWS request signing for Alertmanagers and remote write. @see github.com/prometheus/sigv4 */
+/**
+ * AWS request signing for Alertmanagers and remote write. 'sigv4.plain' is the Go type that Prometheus' errors name.
+ * `report` takes the key that a problem concerns, or null for the whole section.
+ * @see github.com/prometheus/sigv4
+ */
 export const sigv4Config = struct(
   'sigv4.plain',
   {
@@ -49,4 +53,5 @@ export const sigv4Config = struct(
   },
 )
 
+/** Converts the keys to camel case. */
 export const toSigV4Options = (value: ValueOf<typeof sigv4Config>): SigV4Options => Object.freeze(plainOptions(value))

@@ -34,6 +34,7 @@ const distinctNamesIn = (text: string): string[] => [...new Set(variableNamesIn(
 /** Warns of the secrets in a file that refer to a variable in the syntax of another program. */
 export function otherSyntaxWarnings({ secrets, tree, file }: Reader): string[] {
   return Array.from(secrets).flatMap(([node, path]) => {
+    // A secret with this tag came from the environment, so its text is a value and not a reference
     const name = node.tag === expandedTag ? null : referencedName(node.text)
     if (name === null) return []
 

@@ -52,6 +52,7 @@ export function* firstDocument(text: string, lexemesPerStep = 1_000): Steps<Firs
   const documents: Document.Parsed[] = []
   // With a %TAG directive, lists are not divided: items composed on their own would lack the prefixes that it defines
   let mayDivide = true
+  // Whether the parser is still in the first document, whose errors are the only ones reported
   let isFirst = true
   const compose = (token: CST.Token): void => {
     if (token.type === 'directive' && token.source.startsWith('%TAG')) mayDivide = false
@@ -99,6 +100,7 @@ class ComposedLists {
   takeFinished(list: ListToken): readonly YAMLError[] {
     const name = `list ${list.offset}`
     const earlier = this.#items.get(name)
+    // After an earlier call, the list begins with the alias, which is not a real item
     const skipped = earlier === undefined ? 0 : 1
     if (list.items.length <= skipped + openItems) return []
     const { contents, errors } = composeAlone(list, list.items.splice(0, list.items.length - openItems))
@@ -118,6 +120,7 @@ class ComposedLists {
   }
 }
 
+/** Composes some items of a list as a document that has only these. */
 function composeAlone(list: ListToken, items: CST.CollectionItem[]): Document.Parsed {
   const { offset, indent } = list
   const end = list.type === 'flow-collection' && { end: [{ type: 'flow-seq-end', offset, indent, source: ']' }] }

@@ -42,6 +42,7 @@ export function* expandEnvironment(
       const value = fallback === undefined ? env(name) : env(name) || fallback
       return value === undefined ? refuse(`environment variable ${name} is not set`) : escape(value, path)
     })
+    // The tag marks the text as coming from the environment, so that error messages do not quote it
     return { ...node, text, plain: false, tag: expandedTag, variables: referencedNames(node.text) }
   }
 

@@ -52,7 +52,9 @@ class Rewriting {
   readonly #newEnds: number[] = []
   readonly #oldStarts: number[] = []
   readonly #oldEnds: number[] = []
+  /** The offset in the original up to which `#parts` covers it. */
   #copied = 0
+  /** The length of the new text so far. */
   #length = 0
 
   constructor(source: string) {
@@ -119,6 +121,7 @@ function lineEndValue(char: string): string {
 class Folded {
   text = ''
   #blanks = ''
+  /** The first line end since the last character: '' if there is none, and `escaped` if it follows a backslash. */
   #firstEnd = ''
   #moreEnds = ''
 
@@ -171,6 +174,7 @@ class Scanner {
   #lineStart = 0
   /** Columns of the enclosing block collections, the innermost last. */
   readonly #indents: number[] = []
+  /** The number of open brackets and braces. YAML calls the style within them "flow". */
   #flowLevel = 0
   /** Whether a key may begin here. */
   #keyAllowed = true
@@ -325,9 +329,11 @@ class Scanner {
     return this.#plain()
   }
 
+  /** Notes that the token at this position becomes a key if a `:` follows. */
   #mayBeKey(): void {
     if (this.#flowLevel === 0 && this.#keyAllowed) this.#key = { line: this.#line, at: this.#at, column: this.#column }
   }
+  /** Begins a block collection at this column, if that is indented more than the current one. */
   #open(column: number): void {
     if (this.#flowLevel === 0 && this.#indent < column) this.#indents.push(column)
   }
@@ -339,6 +345,7 @@ class Scanner {
     this.#at++
     return true
   }
+  /** Reads `:`. As YAML demands, its key must be in the same line, and at most 1,024 characters before it. */
   #value(): boolean {
     if (this.#flowLevel === 0) {
       const key = this.#key
@@ -356,6 +363,7 @@ class Scanner {
     const start = this.#at++
     const firstLine = this.#line
     const value = new Folded()
+    // Whether the text has an escape that YAML 1.2 lacks, so that it must be rewritten even if it has one line
     let respell = false
     for (;;) {
       if (this.#isDocumentMark()) return false
@@ -415,6 +423,7 @@ class Scanner {
     const value = new Folded()
     if (isOddSpace(text[start])) this.#doubt(start, oddSpace)
     let end = { at: this.#at, line: this.#line, lineStart: this.#lineStart }
+    // Whether a line end was passed
     let broken = false
     while (!this.#isDocumentMark() && text[this.#at] !== '#') {
       const from = this.#at
@@ -475,6 +484,7 @@ class Scanner {
       this.#at++
     }
     if (this.#at < text.length) this.#newLine()
+    // 0 means that the indentation is not known yet
     let indent = increment === 0 ? 0 : Math.max(this.#indent, 0) + increment
 
     /** The line ends of the empty lines since the last line with text. */

@@ -21,6 +21,7 @@ export function* withListItem(
   changed: readonly KeyPath[] | null,
 ): Steps<string | null> {
   if (changed?.length === 0) return text
+  // In this rewriting of the text every value is on one line, so that the indentation shows where the items are
   const strict = yield* strictYaml(text)
   const items = yield* listItems(strict, key)
   const position = Math.min(index, items.length - 1)
@@ -32,6 +33,7 @@ export function* withListItem(
   const lines = withoutEmptyEnd(text.slice(from, strict.originalAt(item.end)))
   const edited = editedDocument(`${key}:\n${lines}`, key, index - position, source, changed)
   if (edited === null) return null
+  // The library indents items by two spaces. Restores the file's own indentation, and removes the line with the key
   const indented = edited.replaceAll('\n  ', `\n${' '.repeat(item.column)}`).slice(`${key}:\n`.length)
   const start = text.slice(0, from) + indented
   const result = start + text.slice(from + lines.length)
@@ -40,11 +42,12 @@ export function* withListItem(
   return isIntact ? result : editedDocument(text, key, index, source, changed)
 }
 
-/** Empty lines after a block scalar are part of its value only if its header has a `+`. */
+/** Removes the empty lines at the end, unless a block scalar has a `+` in its header: they may then be its value. */
 function withoutEmptyEnd(lines: string): string {
   return /[|>]\d?\+/.test(lines) ? lines : lines.slice(0, lines.indexOf('\n', lines.trimEnd().length) + 1 || undefined)
 }
 
+/** Does the work of `withListItem` in one step, by parsing and printing the whole text. */
 function editedDocument(
   text: string,
   key: string,

@@ -12,6 +12,7 @@ const linesPerStep = 1_000
 
 /** Empty if the list is missing or in brackets, or if its items may depend on other parts of the text. */
 export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<readonly ItemLines[]> {
+  // A simple text is one document without anchors, aliases and tags
   const header = isSimple ? new RegExp(String.raw`(?:^|\n)${key}:(?: +#[^\n]*| *\r?)\n`).exec(text) : null
   if (header === null) return []
   const items: ItemLines[] = []
@@ -22,6 +23,7 @@ export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<r
     indentation.lastIndex = start
     indentation.test(text)
     const at = indentation.lastIndex
+    // Skips empty lines and comments
     if (at === end || '#\r\n'.includes(text[at]!)) continue
     const column = at - start
     const last = items.at(-1)

@@ -88,6 +88,7 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
   }
   const report = (at: number, message: string, explained: Explanation = {}): void =>
     void problems.push({ file, ...place(at), path: '', message, ...explained })
+  /** A tree without content, with the problems so far and this number of documents. */
   const empty = (documents: number): YamlTree => ({
     root: nullAt(0),
     documents,

@@ -62,7 +62,7 @@ export class Asker {
     }
   }
 
-  /** Advances `#storedMs` if the node is connected to the hive and has nothing spooled. */
+  /** Advances `#storedMs` if the node is connected to the hive and has no records (`recordsKept`) on its disk. */
   async #poll(node: Program): Promise<void> {
     const nowMs = Date.now()
     const { cutOff, recordsKept } = await clusterStatus(node.url)
@@ -73,6 +73,7 @@ export class Asker {
     // A client writes a sample only after the previous one was acknowledged, so all samples up to this time are
     // acknowledged
     const timeMs = smallest(this.#clients.map(({ acknowledged }) => acknowledged.at(-1)!.timeMs))
+    // A sample is required only if the node that accepted it (`by`) has since passed everything on to the hive
     const counts = this.#clients.map(({ name, acknowledged }) => {
       const stored = acknowledged.filter(
         (sample) => sample.timeMs <= timeMs && sample.ackedMs < (this.#storedMs.get(sample.by) ?? 0),

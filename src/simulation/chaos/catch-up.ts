@@ -13,6 +13,7 @@ export const askEveryMs = 250
 /** Whether all running nodes agree that every shard has its replicas. */
 export async function isSettled(nodes: readonly Asked[]): Promise<boolean> {
   const statuses = await Promise.all(nodes.filter(({ isRunning }) => isRunning).map(({ url }) => clusterStatus(url)))
+  // `cutOff` means that the node is partitioned from the hive, so that it cannot tell
   return statuses.every(({ settled, cutOff }) => settled && !cutOff)
 }
 

@@ -8,6 +8,7 @@ export class Child {
   /** File for its output. */
   readonly log: string
   readonly #process: ChildProcess
+  /** Resolves to how the program has ended, in words. */
   readonly ended: Promise<string>
   running = true
 

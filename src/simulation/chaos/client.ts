@@ -23,8 +23,10 @@ export class Client {
   readonly written: Written[] = []
   /** The 4xx responses, after which a sample is not retried. */
   readonly refusals: string[] = []
+  /** The longest time that one sample has taken, including its retries. */
   slowestMs = 0
   readonly #nodes: () => readonly string[]
+  /** performance.now() at which `stop` was called; Infinity before. */
   #endMs = Infinity
   #running: Promise<void> | null = null
 
@@ -92,6 +94,7 @@ export function writtenRange(clients: readonly Client[]): string {
   return `${Math.ceil((Date.now() - firstMs) / 1000) + 3_600}s`
 }
 
+/** The status is 0 if there was no response. */
 async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ status: number; text: string }> {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
   try {

@@ -76,7 +76,10 @@ const limitedAccount = [
   'no_auth_user: one',
 ]
 
-/** Servers announce the addresses of the doors to clients and to each other, so that nobody connects directly. */
+/**
+ * Servers announce the addresses of the doors to clients and to each other, so that nobody connects directly.
+ * `doors.others` are the cluster doors of the other servers; empty for a single server.
+ */
 export function natsConfiguration(
   name: string,
   ports: Readonly<{ client: number; cluster: number; monitor: number }>,

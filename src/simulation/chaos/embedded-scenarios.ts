@@ -1,5 +1,6 @@
-// Repeats some scenarios with the nodes' embedded Alertmanagers in place of separate ones.
-// Hosts with odd numbers are paged by the saved routes of a team, the others by the configuration file.
+// Repeats some scenarios of `promhive chaos` with the nodes' embedded Alertmanagers in place of separate ones.
+// Hosts are the scrape targets h0 to h7, and the pager is the webhook that records notifications. Alerts of hosts with
+// odd numbers follow the routes that a tenant (the team) has saved, and the others those of the configuration file.
 import { hasSilence, silenceHost } from './alertmanager-api.ts'
 import { until } from './catch-up.ts'
 import { machineScenarios } from './machine-scenarios.ts'

@@ -17,6 +17,7 @@ export async function fillAccount(servers: readonly string[]): Promise<() => Pro
   const { streams } = await jetstreamManager(connection)
   const stream = jetstream(connection)
   await streams.add({ name, subjects: [name] })
+  /** Publishes until NATS refuses, and then again with half the size, so that hardly any room is left. */
   const fill = async (): Promise<void> => {
     for (let size = largestBytes; size >= smallestBytes;) {
       try {

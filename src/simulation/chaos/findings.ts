@@ -1,5 +1,6 @@
 // Checks the outcome of a scenario from outside, using the records of the clients and the pager, and the final query
-// results of all nodes.
+// results of all nodes. Clients write samples, hosts are the scrape targets, and a page is a notification that the
+// pager, a test webhook, has received. A slot is the scheduled time of a scrape or of a rule's evaluation.
 import { clientMetric, seriesOfClient, type Client } from './client.ts'
 import { evaluationMs, ruleSeries, scrapeMs } from './configuration.ts'
 import { hostNames } from './hosts.ts'
@@ -26,7 +27,9 @@ export type Figures = {
   /** Number of missing evaluations of a rule. */
   ruleSlotsMissed: number
   pages: number
+  /** Number of pages that repeat the previous one for their host. */
   doublePages: number
+  /** Number of hosts whose last page is not the expected one. */
   missedPages: number
   /** Time from the end of the last fault until all nodes returned complete results and each shard had its replicas. */
   catchUpSeconds: number
@@ -66,6 +69,7 @@ export async function checkSamples(
         if (there.has(timeMs) && there.get(timeMs) !== value) wrong++
         there.delete(timeMs)
       }
+      // What remains in `there` was never written
       wrong += there.size
       lost += missing.length
       if (missing.length > 0)
@@ -107,7 +111,7 @@ export async function checkSlots(
   return { gapSeconds: gapMs / 1000, longestGapSeconds: longestMs / 1000, ruleSlotsMissed }
 }
 
-/** Gaps of more than one interval between two samples. */
+/** The gaps of more than 1.5 intervals between two samples, as [from, to]. Without samples, all the time is a gap. */
 function gapsIn(series: Series | undefined, everyMs: number, sinceMs: number): (readonly [number, number])[] {
   const known = (series?.values ?? []).map(([timeMs]) => timeMs).filter((timeMs) => timeMs >= sinceMs)
   const times = known.length === 0 ? [sinceMs, Date.now()] : known

@@ -9,6 +9,7 @@ export const hostNames = ['h0', 'h1', 'h2', 'h3', 'h4', 'h5', 'h6', 'h7'] as con
 export const discoveryPath = '/discovery'
 
 export class Hosts {
+  /** The hosts that fail their scrapes. Scenarios add and remove names. */
   readonly down = new Set<string>()
   readonly #server: Server
 

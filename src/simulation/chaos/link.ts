@@ -2,6 +2,7 @@
 // connection: data that is held back arrives when the link works again.
 
 export class Link {
+  /** How long the proxy (network.ts) holds data back before it passes it on. */
   delayMs = 0
   #isCut = false
   #waiting: (() => void)[] = []

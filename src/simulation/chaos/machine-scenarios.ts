@@ -2,7 +2,8 @@
 // the first Alertmanager, and so on. The survivors must record, page and resolve before the other machines return, as
 // the survivor of an HA pair of Prometheus does.
 //
-// `whole` is the full installation: three nodes, three nats-servers and two Alertmanagers.
+// `whole` is the full installation: three nodes, three nats-servers and two Alertmanagers. Hosts are the scrape
+// targets, and the pager is the webhook that records notifications. `wait` waits for the scenario's `seconds`.
 import { messageOf } from '../../core/base/errors.ts'
 import { until } from './catch-up.ts'
 import { ruleSeries } from './configuration.ts'
@@ -26,6 +27,7 @@ function programsOn({ natsServers, nodes, alertmanagers }: Installation, machine
 async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: Stage): Promise<void> {
   const expect = (what: string, check: () => Promise<boolean>): Promise<void> =>
     until(`the survivor ${what}`, notifiedMsMax, check).catch((thrown: unknown) => report(messageOf(thrown)))
+  // The recording rule is `sum(up)`
   const isRecorded = async (): Promise<boolean> =>
     (await values(nodes[1]!.url, ruleSeries))[0] === hostNames.length - hosts.down.size
 
@@ -39,6 +41,7 @@ async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: 
   await expect('resolves', async () => pager.last(failingHost) === 'resolved')
 }
 
+/** A scenario's `run` that kills all programs on these machines, checks the survivor, and starts them again. */
 function kill(...machines: readonly number[]): Scenario['run'] {
   return async (stage) => {
     const programs = machines.flatMap((machine) => programsOn(stage.installation, machine))

@@ -1,4 +1,7 @@
-// Scenarios in which the nats-servers of a hive are replaced, or lose their storage.
+// Scenarios of `promhive chaos` in which the nats-servers of a hive are replaced, lose their storage, or have no room.
+//
+// `whole` is an installation with three nodes, three nats-servers and two Alertmanagers. `wait` waits for the
+// scenario's `seconds`. `timeline.begin` records the start of an event, and returns the function that ends it.
 import { fillAccount } from './fill-account.ts'
 import { whole } from './node-scenarios.ts'
 import type { Scenario } from './scenario.ts'
@@ -10,6 +13,7 @@ export const movedNatsScenarios: readonly Scenario[] = [
     needs: whole,
     seconds: 5,
     async run({ installation, timeline, wait }) {
+      // Starts empty servers, which each node uses from its next start on, and returns the old ones
       const before = await installation.replaceNats()
       const over = timeline.begin('hive', 'moves')
       for (const node of installation.nodes) {

@@ -17,11 +17,14 @@ export type Named = Readonly<{
   pids: readonly number[]
   /** Whether processes are killed, because something restarts them; otherwise they are paused. */
   isKilled: boolean
+  /** How long each fault lasts. */
   seconds: number
   onLine: (line: string) => void
 }>
 
+/** The pause after each fault. */
 const restMs = 5_000
+/** How long the hive may take to recover after a process was killed. */
 const backMsMax = 120_000
 
 /** The reason why a process must not be touched; null if it may. */
@@ -52,6 +55,7 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
     paused.clear()
   }
   process.on('exit', resumeAll)
+  /** The violations that were found. */
   const broken: string[] = []
   let figures: Partial<Figures> | null = null
   try {
@@ -98,6 +102,7 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
     events: timeline.events,
     figures,
     broken,
+    // There is no directory with logs and data to keep
     kept: '',
   }
 }

@@ -2,7 +2,7 @@
 //
 // They run on the `whole` installation: nodes n1 to n3, nats-servers s1 to s3, and Alertmanagers a1 and a2. `wait`
 // waits for the scenario's `seconds`. `limits` are the tolerated effects, such as duplicate pages or missed rule
-// evaluations.
+// evaluations. `partLimits` tolerates the evaluations that rules miss while some shards cannot be read.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { largest } from '../../core/base/extremes.ts'
 import type { Program } from './program.ts'
@@ -125,6 +125,7 @@ export const natsScenarios: readonly Scenario[] = [
 /** The server that leads most streams, according to the first server. */
 export async function leaderOf(servers: readonly Program[]): Promise<Program> {
   const text = await (await fetch(`${servers[0]!.url}/jsz?accounts=1&streams=1`)).text()
+  // Splitting the text counts how often it names each server as a leader
   const leaderCounts = servers.map(({ name }) => text.split(new RegExp(`"leader": ?"${name}"`)).length)
   return servers[leaderCounts.indexOf(largest(leaderCounts))]!
 }

@@ -75,6 +75,7 @@ export class Network {
 
   async #connected(caller: Socket, to: string, port: number): Promise<void> {
     this.#own(caller)
+    // Finds out which program has connected, by looking for the socket among the open files of each process
     const from = callerOf(caller.remotePort ?? 0, caller.localPort ?? 0, this.#pids) ?? outside
     const there = this.link(from, to)
     const back = this.link(to, from)
@@ -95,6 +96,7 @@ export class Network {
     carry(server, caller, back)
   }
 
+  /** Tracks a socket so that `close` can destroy it, and ignores its errors. */
   #own(socket: Socket): void {
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
@@ -129,6 +131,7 @@ export class Network {
 
 /** Passes data on in order, each piece with the delay of the link. */
 function carry(from: Socket, to: Socket, link: Link): void {
+  // Null stands for the end of the stream
   const held: { bytes: Buffer | null; dueMs: number }[] = []
   let heldBytes = 0
   let isBusy = false

@@ -62,11 +62,14 @@ export async function values(url: string, query: string): Promise<number[]> {
 
 export const clusterStatus = (url: string): Promise<ClusterStatus> => request(url, 'cluster')
 
-/** @param verb drain, restore or rebalance. */
+/**
+ * Sends an operator's command about the node named `node` to the node at `url`.
+ * @param verb drain, restore or rebalance.
+ */
 export const order = (url: string, verb: string, node: string): Promise<unknown> =>
   request(url, `cluster/${verb}`, { node }, 'POST')
 
-/** A range query over the last seconds. @param step in seconds. */
+/** Runs a range query over the last `seconds` only for its load, and drops the result. @param step in seconds. */
 export async function rangeQuery(url: string, query: string, seconds: number, step: number): Promise<void> {
   const end = Date.now() / 1000
   await request(url, 'query_range', { query, start: String(end - seconds), end: String(end), step: String(step) })

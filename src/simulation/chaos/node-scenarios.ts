@@ -141,6 +141,7 @@ export const nodeScenarios: readonly Scenario[] = [
     async run({ installation, timeline, report, wait }) {
       const [node] = installation.nodes
       await node!.stop()
+      // Spares JSON files, the lock, and the file that counts the node's starts (`epoch`), which have no samples
       const damaged = flipBits(installation.dataDirectory(node!), (path) => !/\.json$|epoch$|lock$/.test(path))
       if (damaged.length === 0) report('there was no file to damage')
       timeline.note(node!.name, `damaged: ${damaged.join(', ')}`)

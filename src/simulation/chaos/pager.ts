@@ -1,4 +1,5 @@
-// Receives the notifications of the Alertmanagers, and records them by host. Can refuse them.
+// Receives the notifications of the Alertmanagers, and records them by host, which is the scrape target that an
+// alert is about. Can refuse them.
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Timeline } from './timeline.ts'
@@ -8,7 +9,9 @@ export type Page = Readonly<{ atMs: number; host: string; status: Status }>
 
 export class Pager {
   readonly pages: Page[] = []
+  /** While a scenario sets this, every call gets the status 500. */
   isFailing = false
+  /** The number of such calls. */
   refused = 0
   readonly #server: Server
 

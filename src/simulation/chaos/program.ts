@@ -1,4 +1,5 @@
-// A program of an installation. It can be started, paused, killed and restarted, and the timeline records this.
+// A program that `promhive chaos` runs: a node, a nats-server or an Alertmanager. It can be started, paused, killed and
+// restarted, and the timeline records this for the report.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Child } from './children.ts'
@@ -16,6 +17,7 @@ export type ProgramOptions = Readonly<{
   environment?: Readonly<Record<string, string>>
   /** Path that returns 200 when the program is ready. */
   readyPath: string
+  /** Where its log files are written. */
   directory: string
 }>
 
@@ -25,6 +27,7 @@ export class Program {
   readonly #options: ProgramOptions
   readonly #network: Network
   readonly #timeline: Timeline
+  /** A process for each start. The last is the current one. */
   readonly #children: Child[] = []
   /** Ends the timeline event of the current stop, kill or pause. */
   #endEvent: () => void = () => {}
@@ -51,6 +54,7 @@ export class Program {
     const log = join(directory, `${name}-${this.#children.length + 1}.log`)
     const child = new Child(name, program!, args, log, environment)
     this.#children.push(child)
+    // The network's proxies need the process ID to tell which program a connection comes from
     if (child.pid !== undefined) this.#network.runs(name, child.pid)
     for (const endMs = performance.now() + readyMsMax; ;) {
       if (!child.running) throw new Error(`${name} ${await child.ended}; it said in ${log}:\n${lastLines(child)}`)

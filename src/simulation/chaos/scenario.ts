@@ -1,5 +1,6 @@
 // Runs a scenario of `promhive chaos`: starts an installation, waits until it works, causes faults, lets it recover,
-// and checks the guarantees.
+// and checks the guarantees. Meanwhile two clients write samples, and an `Asker` checks the query results of every
+// node. Hosts are the eight scrape targets, and the pager is the webhook that records their notifications, the pages.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
@@ -21,6 +22,7 @@ export type Scenario = Readonly<{
   /** The reason why the scenario cannot run on this machine; '' if it can. */
   missing?: () => string
   run: (stage: Stage) => Promise<void>
+  /** Overrides how much harm is tolerated, such as duplicate pages. */
   limits?: Partial<Limits>
 }>
 
@@ -34,7 +36,7 @@ export type Result = Readonly<{
   figures: Partial<Figures> | null
   /** The violations, with their evidence. */
   broken: readonly string[]
-  /** Directory with the logs and data of the scenario, if they were kept. */
+  /** Directory with the logs and data of the scenario, if they were kept; otherwise ''. */
   kept: string
 }>
 
@@ -73,6 +75,7 @@ export async function runScenario(
     const started = timeline.begin('all', 'start')
     installation = await Installation.open(needs, timeline)
     const { nodes, hosts, pager } = installation
+    // Each client prefers another node
     clients = ['0', '1'].map(
       (client, i) => new Client(client, () => [...nodes.slice(i), ...nodes.slice(0, i)].map(({ url }) => url)),
     )
@@ -104,6 +107,7 @@ export async function runScenario(
     const range = `${Math.ceil((Date.now() - timeline.startMs) / 1000) + 5}s`
     const checked = []
     for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, report))
+    // Counts the scrapes and rule evaluations that were missed
     const slots = await checkSlots(nodes[0]!.url, range, sinceMs, timeline)
     // Pages are counted right after this wait, because a late page may still be followed by one that corrects it
     for (

@@ -1,4 +1,4 @@
-// All scenarios, in the order in which they run.
+// All scenarios of `promhive chaos`, in the order in which they run. `wait` waits for the scenario's `seconds`.
 import { alertScenarios } from './alert-scenarios.ts'
 import { embeddedScenarios } from './embedded-scenarios.ts'
 import { machineScenarios } from './machine-scenarios.ts'

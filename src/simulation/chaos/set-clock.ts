@@ -31,6 +31,7 @@ export class SetClock {
     this.set(0)
   }
 
+  /** Sets the offset from the real time; 0 makes the clock right again. */
   set(byMs: number): void {
     writeFileSync(`${this.#file}.tmp`, String(byMs))
     renameSync(`${this.#file}.tmp`, this.#file)

@@ -12,7 +12,9 @@ import { whole } from './node-scenarios.ts'
 import type { Scenario } from './scenario.ts'
 import { slowDisk, whyNoSlowDisk } from './slow-disk.ts'
 
+/** The delay of each message to or from a distant node. */
 const distanceMs = 400
+/** The delay of each sync on a slow disk. */
 const syncMs = 4_000
 const measureMs = 10_000
 /** The median latency may grow by this factor. Latencies below `noiseMs` vary too much to be compared. */

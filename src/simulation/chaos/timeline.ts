@@ -1,6 +1,6 @@
 // Records the events of a scenario with their times, for the report and its HTML page.
 
-/** `untilMs` is null while the event lasts. */
+/** `lane` names what the event concerns, such as `n1` or `network`. `untilMs` is null while the event lasts. */
 export type TimelineEvent = {
   readonly lane: string
   readonly text: string

@@ -1,5 +1,8 @@
 // What operators and accidents do to a simulated hive that runs its own NATS servers. Each event begins in a settled
 // hive, and resolves when the operator has nothing more to do. It throws if the hive does not let the operator finish.
+//
+// A generation is the set of nodes that run a NATS server. NATS moves when the hive changes to a new generation, and
+// `isRetiring` is true while the old one is about to be replaced. The pager is the webhook that receives notifications.
 import { runsNats } from '../../../protocols/bus/nats-generation.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Rng } from '../../core/base/rng.ts'
@@ -16,6 +19,7 @@ export type Scene = Readonly<{
   paged: Promise<unknown>
 }>
 
+/** `membersMin` is the number of members that a hive must have for this event. */
 type HiveEvent = Readonly<{ membersMin: number; run: (scene: Scene) => Promise<void> }>
 
 /** The longest time for which a crashed machine stays down. */
@@ -115,6 +119,7 @@ async function loseMachineDuringMove(scene: Scene): Promise<void> {
   // The old NATS servers may have stored the drain just before they stopped. The new servers then still wait for the
   // dead machine, and the status tells the operator to run the command again
   await hive.world.clock.sleep(30_000)
+  // `isApart` means that NATS does not work for the node
   const waitsForDead = (node: HiveNode): boolean =>
     node.membership.isApart && runsNats(hive.generationsOf(node).current, dead.membership.number)
   if (hive.members.some(waitsForDead)) await drainDead(scene, [dead])
@@ -127,6 +132,7 @@ async function giveUpLiveNode(scene: Scene): Promise<void> {
 
   hive.setIsolated(node.name, true)
   await drainDead(scene, [node])
+  // Neither side can now know that it lacks the other's samples, so the readers' checks do not require them
   scene.workload.isSplit = true
   await hive.world.clock.sleep(rng.below(40_000))
 
@@ -134,6 +140,7 @@ async function giveUpLiveNode(scene: Scene): Promise<void> {
   hive.setIsolated(node.name, false)
 }
 
+/** A node that starts on a copy of a running node's disk must be refused, with an error that names the original. */
 async function startCopy({ hive, rng }: Scene): Promise<void> {
   const node = pick(rng, hive.members)
   const outcome = await hive.tryCopyOf(node).then(() => 'it has started', messageOf)
@@ -155,7 +162,11 @@ async function cloneFrozenNode({ hive, rng }: Scene): Promise<void> {
   if (!hasOneEnded) throw new Error(`${name} and its clone both keep running`)
 }
 
-/** Samples that were still spooled on the machine's disk are lost with it, and no longer count as acknowledged. */
+/**
+ * Takes a machine away for good. Samples that were still spooled, waiting on its disk for NATS, are lost with it, and
+ * no longer count as acknowledged. `readableMs` is Infinity if no replica is known to have applied a sample, and
+ * `ackedMs` if it is not acknowledged.
+ */
 function destroy({ hive, workload }: Scene, { name }: HiveNode): void {
   const { world } = hive
   const mayHaveSpooled = world.node(name)?.member.recordsSpooled !== 0

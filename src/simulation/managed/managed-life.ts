@@ -4,6 +4,8 @@
 //   during an event   the pager hears of that host in time, and never that it is back; queries are complete or warn
 //   after an event    all nodes use the same generation, and exactly its servers run
 //   at the end        every acknowledged sample is stored, and all replicas are equal (guarantees.ts)
+//
+// The pager is the webhook that receives notifications. A generation is the set of nodes that run a NATS server.
 import { unresponsiveMs } from '../../../actors/membership/timers.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { appendAll } from '../../core/base/append-all.ts'
@@ -69,7 +71,8 @@ export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
       workload.isSplit = false
     }
 
-    // A replica shows the hints of a lost spool until it restarts, and so differs from replicas that were built later
+    // While NATS is down, a node keeps records on its disk (the spool), and also sends them directly to the replicas.
+    // If that disk is lost, a replica still shows them until it restarts, and so differs from replicas built later
     if (hive.hasLostSpool) await restartInTurn(hive)
 
     workload.stop()
@@ -166,6 +169,7 @@ function* unsettled(hive: ManagedWorld): Iterable<string> {
     if (progress !== null) yield `${name} says: ${progress}`
     if (membership.isApart) yield `NATS does not work for ${name}`
     if (currentNodes(table).length !== members.length) yield `${name} counts ${currentNodes(table).length} members`
+    // The table has a row for each shard, whose `ready` lists the nodes with in-sync replicas
     if (table.rows.some(({ ready }) => ready.length !== replicasWanted)) yield `${name} sees replicas missing`
     if (member.recordsSpooled > 0) yield `${name} has spooled records`
     for (const reason of member.unsettled()) yield `${name} says: ${reason}`

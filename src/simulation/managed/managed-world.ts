@@ -1,5 +1,7 @@
 // A simulated hive that runs its own NATS servers. It connects the real protocol of generations (cluster/generations/)
 // to simulated ports, as src/server/hive/managed/ connects it to real ones. A machine's name is also its address.
+//
+// A generation is the set of nodes that run a NATS server. A seed is a member through which a new node joins.
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { hiveMember, storedMember } from '../../../actors/membership/managed-member.ts'
 import { defaultPeerPort } from '../../../cluster/generations/addresses.ts'
@@ -158,6 +160,8 @@ export class ManagedWorld {
     this.servers.addClient(name, generations)
     this.#logChanges(name, generations)
 
+    // A lineage identifies the last time that a node replaced the NATS servers on its own, after `drain --dead`.
+    // Requests between nodes carry it, and are refused if it differs, so that the two sides of a partition do not mix
     return {
       connection: refusingWhileRetiring(world.nats.connect(name), generations),
       address: generations.address,

@@ -27,6 +27,7 @@ export const awsDomain = (region: string): string => partitionOf(region).domain
 export function awsHost(service: string, region: string, { isFips, isDualStack }: HostVariant): string {
   const { domain, dualStackDomain } = partitionOf(region)
   const isGovCloud = region.startsWith('us-gov-')
+  // Kafka's dual-stack host is named `kafka-api`, and has no `-fips` variant in GovCloud
   const isKafkaApi = service === 'kafka' && isDualStack
   const isAlwaysFips = isGovCloud && (isKafkaApi || (!isDualStack && alwaysFipsInGovCloud.includes(service)))
 

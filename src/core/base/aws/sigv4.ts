@@ -2,6 +2,7 @@
 // request".
 import { hexOf, hmacSha256, sha256 } from '../digests.ts'
 
+/** `sessionToken` is '' unless the credentials are temporary. */
 export type AwsCredentials = Readonly<{ accessKey: string; secretKey: string; sessionToken: string }>
 export type AwsRequest = Readonly<{
   method: string
@@ -27,6 +28,7 @@ export function signRequest(
   nowMs: number,
 ): Record<string, string> {
   const url = new URL(request.url)
+  // For example `20260102T030405Z`
   const time = `${new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')}`
   const date = time.slice(0, 8)
   const headers: Record<string, string> = {

@@ -68,12 +68,19 @@ export const alertBytes = ({ queryBytes }: MemoryBudget): number => queryBytes /
 
 /** The parts of `MemoryBudget.cacheBytes`. */
 const cacheShares = {
+  /** The chunks that heads keep in memory. */
   headChunks: 0.25,
+  /** The strings that heads have decoded from their label values. */
   labelValues: 0.1,
+  /** Compiled queries and regular expressions, and what they have matched. */
   patterns: 0.05,
+  /** Pages of the files of local blocks. */
   blockPages: 0.2,
+  /** The label sets and chunks that queries have read. */
   queries: 0.2,
+  /** Pages of the blocks in an object storage bucket. */
   history: 0.15,
+  /** The results of range queries, whose steps later queries reuse. */
   keptSteps: 0.05,
 } as const
 

@@ -12,6 +12,7 @@ const stringOrOperator =
 /** 0 for a text that the parser refuses for its length. */
 export function planBytes(query: string): number {
   if (query.length > limits.queryBytesMax) return 0
+  // Begins with the memory that repetitions and Unicode classes add to the query's regular expressions
   let bytes = expansionBytes(query)
   for (const [, operator] of query.matchAll(stringOrOperator)) if (operator !== undefined) bytes += operandBytes
   return bytes

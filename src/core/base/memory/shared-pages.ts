@@ -14,6 +14,7 @@ type Page = Readonly<{ state: Int32Array; data: Uint8Array }>
 export class SharedPages {
   readonly #pagesMax: number
   #pages: Page[] = []
+  /** The index in `#pages` at which the search for a free page continues. */
   #next = 0
   /** The largest number of pages that were in use at the same time since the last `trim`. */
   #peak = 0
@@ -60,6 +61,7 @@ export class SharedPages {
   /** Frees pages that were not needed since the last call. */
   trim(): void {
     let spare = this.#pages.length - this.#peak
+    // Drops up to `spare` free pages
     this.#pages = this.#pages.filter((page) => !(spare > 0 && Atomics.load(page.state, 0) === 0 && spare-- > 0))
     this.#peak = this.#inUse()
   }

@@ -10,6 +10,7 @@ type Marks = Readonly<Record<string, number>>
 
 const [lineFeed, quote, hash, percent, ampersand, apostrophe, backslash, backtick, bar] = Buffer.from('\n"#%&\'\\`|')
 
+/** The extra cost for each value of a byte. */
 function tableOf(marks: Marks): Uint16Array {
   const table = new Uint16Array(256)
   for (const [characters, bytes] of Object.entries(marks))
@@ -48,6 +49,7 @@ function jsonWeights(perByte: number, marks: Marks): TextCost {
 
 /** The characters that add a node to a syntax tree of PromQL. */
 const queryMarks = tableOf({ '(){}[],+-*/%^<>=!@:"\'`': 400 })
+/** The cost of each `|` in a string, which begins an alternative of a regular expression. */
 const alternativeBytes = 400
 /** The value of a hexadecimal digit, given its ASCII code. */
 const hexValue = (digit = 0): number => (digit & 15) + (digit > 0x39 ? 9 : 0)

@@ -20,7 +20,7 @@ export class CacheAllowance {
   }
 
   /**
-   * Stores a new entry in one of the caches, unless it is very large.
+   * Stores a new entry in one of the caches, unless it is very large. Returns `value` in either case.
    * @param valueBytes about the memory that the value holds.
    */
   keep<T>(cache: Map<string, T>, key: string, value: T, valueBytes = 0): T {
@@ -45,7 +45,7 @@ export class CacheAllowance {
   }
 }
 
-/** The size of each kind of cache if memory is plentiful. */
+/** The size of each kind of cache in `threadCaches` if memory is plentiful. `spare` is for a pool of unused buffers. */
 export const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
 /** The minimum sizes, which a small server's rules and dashboards need. They count as the budget's fixed overhead. */
 const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }

@@ -43,8 +43,9 @@ export class ThreadMemory {
   #leastBufferBytes = Infinity
 
   /**
+   * @param collect without it, no collection is forced.
    * @param bufferBytes measures this thread's array buffers, including those that await garbage collection.
-   * @param loan what the caches of this thread have borrowed.
+   * @param loan the memory that this thread's caches have borrowed while the head and queries do not need it.
    */
   constructor(pool: MemoryPool, collect?: CollectGarbage, bufferBytes = (): number => 0, loan?: CacheLoan) {
     this.#loan = loan
@@ -129,8 +130,9 @@ export class ThreadMemory {
   #exceedsShare(bytes: number): boolean {
     if (bytes < garbageBytesMin) return false
 
-    // `clientBytes` is the part of the pool that clients' queries may use
+    // The threads are the storage workers and the main thread
     const threads = this.pool.setup.workers + 1
+    // `clientBytes` is the part of the pool that clients' queries may use
     return bytes > (this.pool.clientBytes * garbageShare) / threads
   }
 

@@ -5,6 +5,9 @@
 //   cells of one worker           ┌ its head │ borrowed by its caches ┐
 //   slot of one query             ┌ granted │ used │ wanted │ priority ┐
 //
+// A query comes from a rule, or from a client of the HTTP API. Its grant is the memory that the pool has set aside for
+// it. The room is the memory that the process has for queries as measured, or 0 before the first measurement.
+//
 // A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it
 // wanted and fails. The main thread then releases all its memory, and runs it again once that much is free
 // (src/storage/shards/main/memory-queue.ts). A query never waits while it holds memory, so queries cannot deadlock.
@@ -20,13 +23,16 @@ export type PoolSetup = Readonly<{ buffer: SharedArrayBuffer; queryBytes: number
 /** Slots are numbered from 1. Work with slot 0 is not limited. */
 export const slotsMax = 2048
 
+// Indexes of the cells in the diagram above
 const totalCell = 0
 const waitingCell = 1
 const roomCell = 2
 const firstWorkerCell = 3
+// Offsets within the cells of a worker, and their number
 const head = 0
 const borrowed = 1
 const workerCells = 2
+// Offsets within the cells of a slot, and their number
 const granted = 0
 const used = 1
 const wanted = 2
@@ -171,6 +177,7 @@ export class MemoryPool {
     const before = Atomics.load(cells, at + granted)
     const after = Atomics.add(cells, at + used, kib) + kib
     if (after <= before) return true
+    // A client's small query must not become large while others wait: it would take the memory that they wait for
     const overtakes =
       !this.isOfRule(slot) &&
       Atomics.load(cells, waitingCell) === 1 &&
@@ -226,6 +233,7 @@ export class MemoryPool {
     return true
   }
 
+  /** The index of a slot's first cell. */
   #at(slot: number): number {
     return firstWorkerCell + this.setup.workers * workerCells + slot * slotCells
   }

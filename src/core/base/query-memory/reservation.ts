@@ -21,7 +21,7 @@ export interface ResponseHold {
 export type Rank = Readonly<{ priority: Priority; arrivedMs: number }>
 
 export class Reservation extends Cancel {
-  /** The slot in the pool, by which other threads charge their memory to this query. */
+  /** The query's number in the memory pool that all threads share. Other threads charge their memory to it. */
   readonly slot: number
   readonly rank: Rank
   /** Set once the query has its result, and only sends it. */
@@ -35,6 +35,7 @@ export class Reservation extends Cancel {
   readonly #thread: ThreadMemory
   #account: MemoryAccount
   readonly #onFree: () => void
+  /** The number of calls of `retain` that have not been released. */
   #holders = 0
 
   /** @param onFree called when the last holder has released the reservation. */
@@ -97,6 +98,7 @@ export class Reservation extends Cancel {
    */
   keepForResponse(): ResponseHold {
     const release = this.retain()
+    // Gives back the memory that the pool has set aside for the query, but that it does not use
     this.#thread.pool.trim(this.slot)
     return (this.hold = {
       onPressure: null,

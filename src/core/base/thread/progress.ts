@@ -2,7 +2,10 @@
 //
 // Every turn of the event loop counts as progress. Synchronous work that may take minutes must call `noteProgress`.
 
-/** The indexes of a thread's progress cells. From `work` on, `workLength` cells hold the name of its current work. */
+/**
+ * The indexes in a thread's cells, an Int32Array that other threads read. `progress` is a counter, and the `is…` cells
+ * are 0 or 1. From `work` on, `workLength` cells hold the name of its current work, one character in each.
+ */
 export const cell = { progress: 0, isInDiskCall: 1, kernelThreadId: 2, isEnding: 3, workLength: 4, work: 5 } as const
 export const cellCount = 200
 

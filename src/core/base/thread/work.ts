@@ -11,10 +11,12 @@ let listener: ((kind: string, detail: string) => void) | null = null
  * @param detail identifies the work in the log.
  */
 export function noteWork(kind: string, detail = ''): void {
+  // Writes the name to shared memory, where another thread can read it if this one gets stuck
   publishWork(kind, detail)
   if (listener !== null) listener(kind, detail)
 }
 
+/** Sets the one listener that `noteWork` calls; null removes it. */
 export function onWork(heard: ((kind: string, detail: string) => void) | null): void {
   listener = heard
 }

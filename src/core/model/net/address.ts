@@ -27,6 +27,7 @@ export function parseAddress(text: string, defaultPort = NaN): Address | null {
       : /^\d+$/.test(written)
         ? Number(written)
         : (services.get(written.toLowerCase()) ?? NaN)
+  // A missing or unknown port is NaN, which fails this comparison
   return port < 65_536 && !/[[\]]/.test(host) ? { host, port } : null
 }
 

@@ -17,6 +17,7 @@ export function readZstdFrame(reader: ByteReader): Uint8Array {
   if ((magic & ~15) === skippableMagic) reader.raw(reader.u32())
   else {
     if (magic !== frameMagic) throw new PromhiveError('DECODE', 'magic number mismatch')
+    // The bits of the descriptor give the sizes of the optional fields. `reader.raw` is used to skip bytes
     const descriptor = reader.u8()
     const windowBytes = descriptor & 32 ? 0 : 1
     const dictionaryBytes = [0, 1, 2, 4][descriptor & 3]!
@@ -24,6 +25,7 @@ export function readZstdFrame(reader: ByteReader): Uint8Array {
     const checksumBytes = descriptor & 4 ? 4 : 0
     reader.raw(windowBytes + dictionaryBytes + sizeBytes)
     for (let isLast = false; !isLast;) {
+      // A block's header: 1 bit for the last block, 2 bits of type, 21 bits of size. A run-length block has one byte
       const block = reader.u8() | (reader.u8() << 8) | (reader.u8() << 16)
       isLast = (block & 1) === 1
       // The next read checks the bounds

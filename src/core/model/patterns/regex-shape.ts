@@ -1,6 +1,6 @@
 // Recognizes simple patterns, which most matchers have (literals, alternations, `.`, `.*`, `.+`, small classes),
 // without the RE2 engine. They can be tested with string operations, and looked up in an index. All other patterns have
-// no shape, and are left to RE2.
+// no shape, and are left to RE2. A shape is the list of a pattern's alternatives, each in a form that is easy to test.
 import { appendAll } from '../../base/append-all.ts'
 import { groupByDots, type DottedGroup, type DottedLiteral } from './dotted-literals.ts'
 
@@ -58,6 +58,7 @@ function parsedShape(source: string): Shape | null {
   const flags = /^\(\?(s|i|si|is)\)/.exec(source)
   const foldCase = flags !== null && flags[1]!.includes('i')
   const reader = new ShapeReader(source, flags === null ? 0 : flags[0].length)
+  // 0 is the nesting depth: outside of all groups
   const sequences = reader.alternation(0)
   if (sequences === null || reader.at !== source.length) return null
 
@@ -196,6 +197,7 @@ class ShapeReader {
   #concatenation(depth: number): Sequence[] | null {
     // The whole pattern is anchored anyway, so `^` and `$` have no effect at the ends of an alternative
     if (depth === 0 && this.source[this.at] === '^') this.at++
+    // Begins with one empty alternative. Each piece then extends every alternative by each of its own
     let sequences: Sequence[] = [[]]
     for (;;) {
       const c = this.source[this.at]

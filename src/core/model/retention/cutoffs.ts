@@ -13,7 +13,8 @@ export type Cutoff = Readonly<{ matchers: readonly Matcher[]; fromMs: number }>
 
 /**
  * One list for each set of rules, and at least one list. Within a list, the first cutoff that matches a series applies.
- * A sample has expired only if it has expired according to all lists.
+ * A sample has expired only if it has expired according to all lists. There are several after a change of the rules,
+ * because the earlier rules also apply for a while.
  */
 export type Cutoffs = readonly (readonly Cutoff[])[]
 

@@ -1,11 +1,12 @@
-// Tells the storage which server of an HA pair has sent a series. The tag replaces the replica label, and precedes the
-// canonical label bytes (label-bytes.ts) in the form of a label without a name, which no series can have:
+// Tells the storage which server of an HA pair has sent a series. The two servers send the same series by remote write,
+// and differ only in a replica label. A tag replaces that label. It precedes the canonical label bytes, which encode
+// the other labels (label-bytes.ts), in the form of a label without a name, which no series can have:
 //
 //   ┌ 0 <u8> │ length <u8> │ replica <u32> │ state, optional ┐ canonical label bytes
 //
-// So code that only stores or repeats announcements handles tagged series like all others. The replica is a hash of the
-// removed labels, and never 0. Only checkpoints for remote write have the state, which is the base of a row of
-// src/ingest/ha-pairs/series-state.ts.
+// So code that only stores or forwards label bytes handles tagged series like all others. The replica is a hash of the
+// removed labels, and never 0. Only checkpoints for remote write have the state. It restores what the deduplication
+// knew about the series (src/ingest/ha-pairs/series-state.ts).
 import type { ByteWriter } from '../../base/bytes.ts'
 import { hashBytes, labelBytes, labelEnd } from '../label-bytes.ts'
 
@@ -60,6 +61,7 @@ export class ReplicaLabels {
 
   /** Writes a tag and all other labels. Returns false, and writes nothing, if the series has no replica label. */
   replace(labels: Uint8Array, into: ByteWriter): boolean {
+    // A hash of all replica labels. 0 means that there is none, so a hash of 0 becomes 1
     let replica = 0
     for (let at = 0, end = 0; at < labels.length; at = end) {
       end = labelEnd(labels, at)

@@ -36,6 +36,8 @@ export const boundedName = (text: string): string => cutText(text, nameCharsMax)
 /**
  * The tenants of a scope as in the header X-Scope-OrgID: `shop|shop-test`. A scope without tenants, as from a gateway
  * that adds `extra_label`, is named by its matchers. Without a scope, the text is ''.
+ * @param scope the matchers that restrict a request.
+ * @param label the label whose values are the names of tenants.
  */
 export function tenantText(scope: readonly Matcher[] | undefined, label: string): string {
   if (scope === undefined) return ''

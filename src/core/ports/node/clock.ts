@@ -15,11 +15,13 @@ export function nodeClock(): Clock {
 }
 
 function run(task: () => void): void {
+  // Names the task for the reports about a blocked event loop
   noteWork('timer', task.name)
   task()
 }
 
 function after(delayMs: number, task: () => void): Timer {
+  // Written as a negation so that NaN takes this branch too, and counts as 0
   if (!(delayMs > nodeDelayMsMax)) {
     const timeout = setTimeout(run, delayMs > 0 ? delayMs : 0, task)
     timeout.unref()

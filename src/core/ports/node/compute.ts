@@ -37,6 +37,7 @@ export type WorkerStart = Readonly<{
   module: string
   port: MessagePort
   codeCache: string | undefined
+  /** Shared memory in which the thread shows its progress, so that others can tell whether it is stuck. */
   progressCells: Int32Array
 }>
 /** Messages from the thread on its parent port. All others use the worker's own port. */
@@ -64,6 +65,7 @@ type Thread = {
   readonly worker: Worker
   readonly port: MessagePort
   readonly progressCells: Int32Array
+  /** The requests for a profile that await their answers, by id. */
   readonly profiles: Map<number, PromiseWithResolvers<ProfileResponse>>
   /** Why the thread has ended; '' while it runs. */
   why: string
@@ -73,7 +75,9 @@ type Thread = {
 
 export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   let ids = 0
+  /** Threads that `prepare` has started, and that no worker uses yet. */
   const prepared = new Set<Thread>()
+  /** The modification time that each worker module had when it was first used. */
   const changedMs = new Map<string, number>()
   /** After an upgrade without a restart, a new worker would run another version than this thread. */
   const refuseChanged = (module: URL): void => {
@@ -94,6 +98,7 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   const threads = new Set<Thread>()
   let orders = 0
   let stalls: StallWatch | null = null
+  /** Makes the main thread and this worker each check that the other is not stuck. */
   const watchEachOther = ({ name, worker, progressCells }: Thread): void => {
     if (stalls === null) return
     worker.once('exit', stalls.watch({ name, workerId: worker.threadId, cells: progressCells }))
@@ -161,6 +166,7 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
       for (const one of threads) if (one.ready) watchEachOther(one)
     },
     async startWatcher() {
+      // The thread's own program serves as the worker's module, with no setup
       await this.start({ module: new URL(program), inline: () => {} }, null, () => {})
     },
     async prepare(entry, count) {

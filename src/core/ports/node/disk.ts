@@ -48,6 +48,7 @@ export function nodeDisk(): Disk {
     makePrivate,
     rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
     link(from, to) {
+      // Without hard links the file is copied, and the copy must leave room for new samples
       const checkCopy = (bytes: number): void => checkRoom({ space: measureSpace }, to, { kind: 'addition', bytes })
       attempt('link', from, () => linkOrCopy(from, to, checkCopy))
     },
@@ -108,6 +109,7 @@ const hasSyncedWrites = process.platform === 'linux'
 
 class NodeFile implements DiskFile {
   readonly path: string
+  /** -1 after `close`. */
   #fd: number
   /** A second descriptor of the file, for synced writes. Null if it is not open yet; `none` if it cannot be opened. */
   #syncedFd: number | 'none' | null = null
@@ -220,6 +222,7 @@ function asBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength)
 }
 
+/** Runs a blocking call and converts its error. Marks the call, so that the watch for stuck threads knows the cause. */
 function attempt<T>(verb: string, path: string, action: () => T): T {
   beginDiskCall()
   try {

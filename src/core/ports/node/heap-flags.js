@@ -105,6 +105,7 @@ export function withoutLightFlags(task) {
 export function withoutHeapFlags(task) {
   const before = v8().cachedDataVersionTag()
   setGrowth(0)
+  // Resets each group. V8's tag is a hash of all flags, so it changes only if the group was set
   const wereSet = [flags, smallFlags, lightFlags].filter((group) => {
     const tag = v8().cachedDataVersionTag()
     for (const [, flag] of group) v8().setFlagsFromString(flag)

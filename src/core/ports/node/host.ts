@@ -17,6 +17,7 @@ async function run(command: readonly string[], { account, environment }: RunOpti
   const env = environment ? { PATH: process.env['PATH'], ...environment } : process.env
   // Detached, so that Ctrl-C or a lost SSH connection does not end the program
   const child = spawn(name!, words, { cwd: '/', env, detached: true, stdio: 'pipe' })
+  // With an account the input stays open, because `endingWithParent` kills the program when it closes
   if (!account) child.stdin.end()
   const output = { stdout: '', stderr: '' }
   child.stdout.setEncoding('utf8').on('data', (text: string) => (output.stdout += text))

@@ -35,6 +35,7 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
   const tls = options.tls === null ? null : new TlsSource(options.tls, new CredentialFiles())
   let client: Client | null = null
   let isClosed = false
+  /** Makes the running `send` fail at once. */
   let abort = (): void => {}
 
   async function connect(): Promise<Client> {

@@ -64,6 +64,7 @@ class NodeLineFile implements LineFile {
     return this.#ended.promise
   }
 
+  /** Writes all waiting lines. If there are none and the file is being closed, closes it. */
   #next(): void {
     const lines = this.#waiting
     if (lines.length === 0) {
@@ -98,6 +99,7 @@ class NodeLineFile implements LineFile {
     try {
       closeSync(this.#fd)
     } catch (thrown) {
+      // Reports the error, although no line is known to be lost
       this.#onLost(0, messageOf(diskError('close', this.#path, thrown)))
     }
     this.#ended.resolve()

@@ -20,6 +20,7 @@ const { crc32 } = process.getBuiltinModule('node:zlib')
  * its own at its end. `never` turns storing off, as in the Debian package.
  */
 const keepWhen = process.env['PROMHIVE_KEEP_CODE_WHEN']
+/** Without `keepWhen`, the main thread stores its code after this time, and other threads after twice as long. */
 const keepAfterMs = 15_000
 const headBytes = 8
 
@@ -153,7 +154,11 @@ function codeOf(path, sourceCrc) {
   }
 }
 
-/** @param {string} path @param {import('node:vm').Script} script @param {number} sourceCrc */
+/**
+ * Arranges for a script's compiled code to be stored once the thread has run for a while. A thread that started after
+ * V8's flags were changed (`isLateThread`) stores nothing, because its code would be refused at a start.
+ * @param {string} path @param {import('node:vm').Script} script @param {number} sourceCrc
+ */
 function keepLater(path, script, sourceCrc) {
   if (keepWhen === 'never' || isLateThread()) return
   if (unkept.size === 0) {
@@ -185,6 +190,7 @@ function whenThere(path, task) {
   timer.unref()
 }
 
+/** Writes the `.code` file of each script in `unkept`. */
 function keep() {
   for (const [path, { script, sourceCrc }] of unkept) {
     const code = script.createCachedData()

@@ -24,6 +24,7 @@ import { isShortage } from '../../base/file-errors.ts'
 import type { DiskLock } from '../disk.ts'
 
 const attemptsMax = 100
+// Result codes of SQLite
 const sqliteBusy = 5
 const sqliteNotDatabase = 26
 const sqliteCorrupt = 11
@@ -58,6 +59,7 @@ export function lockFile(path: string): DiskLock {
     const file = fs.openSync(path, 'r')
     const lock: Held = { database, file, isForeign: false }
     held.add(lock)
+    // Takes the BSD lock in the background. If that fails, the file may belong to a Prometheus
     const settled = lockAsPrometheus(sqlite, path, file)
     settled.catch(() => void (lock.isForeign = true)) // callers that wait for it handle the error
     return { settled, release: () => release(path, lock) }

@@ -19,6 +19,7 @@ export interface LogDestination {
 
 /** Functions that write the waiting lines of each root logger. A program has one. */
 const flushes: (() => void)[] = []
+/** Waiting lines are written before the end of the turn if they exceed this length. */
 const pendingCharsMax = 32 << 10
 
 /** The logger of a program. Its level can be changed while it runs, which also affects its children. */
@@ -67,6 +68,7 @@ type Threshold = { level: number }
 
 class LineLogger implements RootLogger {
   readonly #threshold: Threshold
+  /** The fields that `child` has added to every line. */
   readonly #bound: readonly Field[]
   readonly #emit: Emit
   constructor(threshold: Threshold, bound: readonly Field[], emit: Emit) {
@@ -101,6 +103,7 @@ class LineLogger implements RootLogger {
   }
 }
 
+/** Names that every line has. A caller's field of such a name gets the prefix `logged_`. */
 const reserved: ReadonlySet<string> = new Set(['time', 'level', 'source'])
 
 function namedFields(fields: Readonly<Record<string, unknown>>): Field[] {
@@ -111,7 +114,7 @@ function namedFields(fields: Readonly<Record<string, unknown>>): Field[] {
   return named
 }
 
-/** Position of the caller, `file.ts:12`. Takes a few microseconds. */
+/** The position of the code that has called `method`, as `file.ts:12`. Takes a few microseconds. */
 function callSite(method: (...args: never[]) => void): string {
   const depth = Error.stackTraceLimit
   const place: { stack?: string } = {}

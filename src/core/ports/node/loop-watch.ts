@@ -28,6 +28,7 @@ const logEveryMs = 10_000
  */
 const cpuEveryMs = 50
 
+/** The totals for one kind of work, over the times that it held up the loop. `loggedAtMs` is its last log line. */
 type Held = { times: number; ms: number; cpuMs: number; longestMs: number; longestCpuMs: number; loggedAtMs: number }
 
 export class LoopWatch {
@@ -36,6 +37,7 @@ export class LoopWatch {
   readonly #cpuMs: () => number
   readonly #atEndOfTurn: (task: () => void) => void
   readonly #held = new Map<string, Held>()
+  /** The kind of the work that has been running since `#sinceMs`; '' until work is named in this turn. */
   #kind = ''
   #detail = ''
   #sinceMs = 0
@@ -44,6 +46,7 @@ export class LoopWatch {
    * distinguishes long work from an overloaded machine.
    */
   #cpuSinceMs = 0
+  /** When that measurement was taken. */
   #cpuAskedMs = -Infinity
 
   constructor(
@@ -86,6 +89,7 @@ export class LoopWatch {
     this.#kind = ''
   }
 
+  /** Adds the work that has just ended to the totals, and logs it if it took long. */
   #count(nowMs: number): void {
     const ms = nowMs - this.#sinceMs
     let held = this.#held.get(this.#kind)

@@ -30,8 +30,10 @@ const isUtc = (name: string): boolean => /^(Etc\/)?(UTC|UCT|Universal|Zulu)$/.te
 /** For each zone, the first directory or archive with a usable file applies. */
 export function zoneFilesIn(paths: readonly string[]): ZoneFiles {
   const databases = paths.map(zoneDatabaseAt)
+  /** The first database that can be read and is not empty. */
   const first = (): ZoneDatabase | undefined => databases.find((one) => ifUsable(one.isEmpty) === false)
   return {
+    // UTC is looked up in no database; see `isUtc`
     read: (name) => readZoneFile(isUtc(name) ? [] : databases, name),
     runtimeVersion: process.versions['tz'] ?? null,
     names: () => ifUsable(() => first()?.names()) ?? [],

@@ -114,7 +114,7 @@ const wordLengthMax = 900
 function preparedHeader(name: string, value: string, { encodeWord }: Library): string | null {
   // Structured headers, such as addresses, have their own rules of encoding
   if (/^(from|sender|to|cc|bcc|reply-to|date|references|content-.*)$/i.test(name)) return null
-  // Encoded text can be folded anywhere
+  // Encoded text can be folded anywhere. 'Q' is the quoted-printable form, in pieces of about 52 characters
   if (value.split(' ').some((word) => word.length > wordLengthMax)) return encodeWord(value, 'Q', 52)
   // Printable ASCII is sent unchanged, unless it looks like encoded text (`=?`). The library would encode a subject
   // with a quotation mark, and mail filters for `[FIRING` would then miss it.
@@ -224,6 +224,7 @@ async function plainLogin(
   const { status, text } = await sendCommand(
     `AUTH PLAIN ${Buffer.from(`${identity}\0${user}\0${pass}`).toString('base64')}`,
   )
+  // 235 means "authentication succeeded"
   if (status === 235) resolve()
   else reject(`Invalid login: ${status} ${text}`)
 }

@@ -14,6 +14,7 @@ export function memoryUsage(): Pick<NodeJS.MemoryUsage, 'rss' | 'arrayBuffers'> 
   const usage = read(() => process.memoryUsage())
   return typeof usage === 'number' ? { rss: NaN, arrayBuffers: NaN } : usage
 }
+/** Size of the address space. statm counts pages, which are taken to have 4,096 bytes. */
 export const virtualBytes = (): number =>
   read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[0]) * 4096)
 /** Size of data and heap in bytes. */

@@ -15,6 +15,7 @@ export function nodeProfiler(compute: Pick<NodeCompute, 'threads'>, logger: Logg
   const own = async (order: ProfileOrder): Promise<ProfileResponse> => (await profiler()).do(order)
   /** The kind of profile that is running; '' if none is. */
   let busy = ''
+  /** One thread's profile as a list; empty if the thread fails or answers too late. */
   const one = async (thread: string, response: Promise<ProfileResponse>): Promise<ThreadProfile[]> => {
     let late: NodeJS.Timeout | undefined
     const wait = new Promise<never>((_, reject) => {
@@ -33,6 +34,7 @@ export function nodeProfiler(compute: Pick<NodeCompute, 'threads'>, logger: Logg
     const threads = compute.threads().map(({ name, profile }) => one(name, profile(order)))
     return (await Promise.all([one('main', own(order)), ...threads])).flat()
   }
+  /** Sends all threads the order `start`, and after `ms` the order `end`, which returns their profiles. */
   const within = async (
     what: string,
     start: ProfileOrder,
@@ -51,6 +53,7 @@ export function nodeProfiler(compute: Pick<NodeCompute, 'threads'>, logger: Logg
     }
   }
   return {
+    // Starts the sampling of allocations that `heap` reports
     watch: async () => void (await all('watch')),
     cpu: (ms, signal) => within('cpu profiling', 'cpu', 'cpu end', ms, signal),
     allocations: (ms, signal) => within('allocation profiling', 'allocations', 'allocations end', ms, signal),

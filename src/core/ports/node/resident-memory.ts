@@ -32,6 +32,7 @@ function unmappedBytes(): number {
     .toString('latin1', 0, readSync(statm, line, 0, line.length, 0))
     .split(' ')
     .map(Number)
+  // Node does not tell the size of a page, so it is derived from the resident memory in bytes and in pages
   pageBytes ||= 2 ** Math.round(Math.log2(process.memoryUsage.rss() / resident!))
   return (resident! - mapped!) * pageBytes
 }

@@ -18,6 +18,7 @@ export type ResolverOptions = Readonly<{
   timeoutMs?: number
 }>
 
+/** The settings from resolv.conf. `version` changes whenever the file does. */
 type System = Readonly<{ servers: NameServers; search: readonly string[]; ndots: number; version: string }>
 
 export function nodeResolver({
@@ -30,6 +31,7 @@ export function nodeResolver({
     const version = versionOf(resolvConf)
     if (system === null || system.version !== version) {
       const { listed, isTcpOnly, ...domains } = readResolvConf(resolvConf)
+      // The servers of the options, or else those of the file, or else Node's
       const addresses = (servers ?? (listed.length > 0 ? listed : getServers())).flatMap(
         (server) => parseAddress(server, 53) ?? [],
       )

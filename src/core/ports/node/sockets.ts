@@ -52,6 +52,7 @@ async function connect(options: ConnectOptions, files: CredentialFiles): Promise
   const late = new AbortController()
   const timer = setTimeout(() => late.abort(), timeoutMs)
   try {
+    // The dialer gets an extra second, so that the timer above, which also covers TLS, always fires first
     const socket = await openSocket({ host, port }, timeoutMs + 1_000, late.signal)
     return new NodeStream(tls === null ? socket : await handshake(socket, tls, [host]), files)
   } catch (thrown) {
@@ -68,6 +69,7 @@ class NodeStream implements Stream {
   readonly #socket: net.Socket
   readonly #files: CredentialFiles
   #failure: PromhiveError | null = null
+  /** Resumes the `read` that is waiting for data. */
   #wake: (() => void) | null = null
   #ended = false
 
@@ -150,6 +152,7 @@ async function listen(
       if ((current.clientProblem?.(socket) ?? null) === null) take(socket)
       else socket.on('error', () => {}).destroy()
     })
+    // As in Go, any certificate in `ca` may sign a client's certificate, also that of an intermediate authority
     trustAnyOf(current.ca, secure)
     // Errors of refused clients are not reported
     secure.on('tlsClientError', () => {})

@@ -12,9 +12,10 @@ import { isShortage } from '../../base/file-errors.ts'
 export type SourcePlace = Readonly<{ path: string; line: number }>
 type Table = Readonly<{ paths: readonly string[]; places: Uint32Array }>
 
+/** The result of `readTable` by URL. */
 const tables = new Map<string, Table | null | undefined>()
 
-/** Encodes a table. The entries must be sorted by line and column. */
+/** Encodes a table. Each place is [line, column, index into `paths`, source line], sorted by line and column. */
 export function encodePlaces(
   paths: readonly string[],
   places: readonly (readonly [number, number, number, number])[],
@@ -42,6 +43,7 @@ export function sourcePlace(url: string, line: number, column: number): SourcePl
   if (table === null || table === undefined) return null
   const { paths, places } = table
   if (places.length === 0) return null
+  // A binary search, after which `low` is the number of entries at or before the position
   let low = 0
   let high = places.length / 3
   while (low < high) {

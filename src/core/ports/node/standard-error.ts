@@ -35,6 +35,7 @@ export class StandardError {
 
   /** Writes the waiting lines while blocking the thread. For the end of the process, when timers no longer run. */
   finish(): void {
+    // Nothing ever changes this cell, so waiting on it is a blocking sleep
     const pause = new Int32Array(new SharedArrayBuffer(4))
     for (let idleMs = 0; this.#waitingBytes > 0 && idleMs < exitWaitMs;) {
       const before = this.#waitingBytes

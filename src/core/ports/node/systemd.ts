@@ -22,6 +22,7 @@ export function nodeSystemd(run: Host['run']): Systemd {
 
     async mainProcesses(unit = '*.service') {
       const listing = await systemctl(['show', '--property=Id,MainPID', '--', unit])
+      // A unit that does not run has the PID 0, which /proc lacks, so it is left out
       return listing
         .split('\n\n')
         .map((section) => readAssignments(section.split('\n')))

@@ -9,7 +9,11 @@ import {
 import { sourcePlace } from './source-places.ts'
 import { cpuSampleUs, heapSampleBytes, type ProfileNode } from '../profiler.ts'
 
-/** Orders to a thread. `watch`: samples allocations from now on, as Go programs always do. */
+/**
+ * Orders to a thread. `watch` samples allocations from now on, as Go programs always do. `heap` reports those that are
+ * still alive, and `heap collected` collects the garbage first. `cpu` and `allocations` start a profile, which the
+ * matching `… end` stops and returns.
+ */
 export type ProfileOrder = 'watch' | 'cpu' | 'cpu end' | 'heap' | 'heap collected' | 'allocations' | 'allocations end'
 export type ProfileResponse = Readonly<{ nodes: readonly ProfileNode[]; durationMs: number }>
 

@@ -21,6 +21,7 @@ export async function run(
   load: (url: string) => Promise<object>,
 ): Promise<void> {
   nameSourcesInStacks()
+  // Shows this thread's progress in shared memory, so that the main thread can tell whether it is stuck
   exposeThread(start.progressCells)
   const program = (await load(start.module)) as {
     worker?: (...args: Parameters<WorkerEntry['inline']>) => void | Promise<void>

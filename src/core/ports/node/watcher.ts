@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts'
 import { isShortage } from '../../base/file-errors.ts'
 import type { Watcher } from '../watcher.ts'
 
-/** Watches directories with the kernel's notifications. */
+/** Watches directories with the kernel's notifications. The second argument of `failed` says if the error may pass. */
 export function nodeWatcher(): Watcher {
   return {
     watch(directory, changed, failed) {

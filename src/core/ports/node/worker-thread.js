@@ -5,6 +5,7 @@
 import { detachFirstBuffer } from './detached-buffers.js'
 import { loadProgram } from './load-built.js'
 
+// The first buffer that a thread detaches makes V8 discard its optimized code, so that is done while there is none
 detachFirstBuffer()
 
 const port = /** @type {import('node:worker_threads').MessagePort} */ (

@@ -47,6 +47,7 @@ function archive(path: string): ZoneDatabase {
 
 /** The files of a zip archive, by name. The offsets are those of section 4.3 of the zip specification (APPNOTE). */
 function decodeZip(zip: Buffer): Map<string, Buffer> {
+  // The end record points to the central directory, each of whose entries points to a file's local header
   const end = zip.lastIndexOf('PK\x05\x06')
   if (end < 0) throw new RangeError('not a zip archive')
 

@@ -13,6 +13,7 @@ export function decodeZoneFile(file: Uint8Array): TimeZone {
   const { count, times, indexes, types, names, end } = layoutAt(bytes, layoutAt(bytes, 0, 4).end, 8)
   // The rule is the last line. Without it, the file would seem valid, but have no summer time
   if (bytes.indexOf('\n', end + 1) < 0) throw new RangeError('the file is cut off')
+  // A type has 6 bytes: the offset from UTC, a flag for summer time, and the position of its name
   const offsetOf = (type: number): ClockOffset => {
     const name = names + bytes.readUInt8(types + 6 * type + 5)
     return {
@@ -33,6 +34,10 @@ export function decodeZoneFile(file: Uint8Array): TimeZone {
       : (transitions.findLast(({ atMs }) => atMs <= ms) ?? transitions[0]!).offset
 }
 
+/**
+ * The positions of the parts of the data block at `start`: the `times` of `count` transitions, the `indexes` of their
+ * types, the `types`, and their short `names`.
+ */
 function layoutAt(bytes: Buffer, start: number, timeBytes: number) {
   const [utcFlags = 0, standardFlags = 0, leaps = 0, count = 0, typeCount = 0, nameBytes = 0] = Array.from(
     { length: 6 },
@@ -59,6 +64,7 @@ function layoutAt(bytes: Buffer, start: number, timeBytes: number) {
 function parseRule(text: string): TimeZone | null {
   const match = /^(<.*?>|[a-z]+)([-+\d:]+)(<.*?>|[a-z]+)([-+\d:]*),([^,]+),([^,]+)$/i.exec(text)
   if (match === null) return null
+  // Unlike `-x`, `0 - x` never gives −0
   const standard = { name: match[1]!.replace(/[<>]/g, ''), seconds: 0 - secondsOf(match[2]!) }
   const summer = {
     name: match[3]!.replace(/[<>]/g, ''),
@@ -85,6 +91,7 @@ function changeMs(text: string, year: number, before: ClockOffset): number {
 function midnightMs(date: string, year: number): number {
   if (date.startsWith('M')) {
     const [month = 1, week = 1, weekday = 0] = date.slice(1).split('.').map(Number)
+    // The first day of that week. Day -6 of the next month begins the last seven days of this one
     const weekMs = week === 5 ? Date.UTC(year, month, -6) : Date.UTC(year, month - 1, 7 * week - 6)
     return weekMs + ((weekday - new Date(weekMs).getUTCDay() + 7) % 7) * dayMs
   }

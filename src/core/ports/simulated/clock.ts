@@ -32,6 +32,7 @@ export function simulatedClock(startMs = 0, settle: () => Promise<void> = twoTur
   let orders = 0
   // A binary heap, because simulations have thousands of timers
   const heap: Waiting[] = []
+  // The timers that have neither run nor been cancelled. A cancelled one stays in the heap, and is skipped when due
   const live = new Set<Waiting>()
 
   const before = (a: Waiting, b: Waiting): boolean => a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order)

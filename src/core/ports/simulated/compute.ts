@@ -13,6 +13,7 @@ export interface SimulatedCompute extends Compute {
  * transferred buffer.
  */
 export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): SimulatedCompute {
+  /** For each running worker, the function that ends it. */
   const running = new Map<number, (why: string) => void>()
   let ids = 0
   return {
@@ -20,6 +21,7 @@ export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): Simu
     cpuMs: () => 0,
     async start(entry, setup, onExit) {
       const id = ++ids
+      // The caller's port, the worker's port, and the function that disconnects them
       const [here, there, cut] = pair(cross)
       const exit = (why: string): void => {
         if (!running.delete(id)) return
@@ -53,6 +55,7 @@ export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): Simu
   }
 }
 
+/** Copies a message as if it passed to another thread. */
 type Cross = (message: unknown, transfer: readonly unknown[]) => unknown
 
 const structuredCopy: Cross = (message, transfer) =>

@@ -57,7 +57,9 @@ const verbs = {
 const sectorBytes = 512
 
 type Inode = {
+  /** The number of names that the file has. Default: 1. */
   links?: number
+  /** What programs see. Only the first `size` bytes are valid. */
   content: Uint8Array<ArrayBuffer>
   size: number
   /**
@@ -78,9 +80,13 @@ export function simulatedDisk(rng: Rng, nowMs: () => number = () => 0): Simulate
   return new MemoryDisk(rng, nowMs)
 }
 
-/** A change of names that is carried out completely or not at all. A rename changes two names. */
+/**
+ * A change of names that is carried out completely or not at all. A rename changes two names. An undefined `entry`
+ * removes its name.
+ */
 type NameStep = { directory: Directory; name: string; entry: Inode | Directory | undefined }[]
 
+/** Makes a change of names durable. */
 function applySafely(step: NameStep): void {
   for (const { directory, name, entry } of step) {
     if (entry === undefined) directory.safeNames.delete(name)
@@ -113,6 +119,7 @@ class MemoryDisk implements SimulatedDisk {
   #unsafe: NameStep[] = []
   #stopAt = Infinity
   #stopped = false
+  /** The number of crashes so far. Open files and locks from before a crash are invalid. */
   #epoch = 0
   #freeBytes = 2 ** 40
 
@@ -220,11 +227,13 @@ class MemoryDisk implements SimulatedDisk {
     this.#stopped = true
     return true
   }
+  /** Counts an operation before it takes effect. Throws if the machine stops, or if an error is injected. */
   #change(operation: DiskOperation, path: string): void {
     if (this.#operation(operation, path)) throw stopped()
     const why = this.failing?.(verbs[operation], path) ?? null
     if (why !== null) throw new PromhiveError('INTERNAL', `cannot ${operation} ${path}: ${why}`, { path })
   }
+  /** Adds, replaces or removes names. The change is visible at once, but not yet durable. */
   #rename(step: NameStep): void {
     for (const { directory, name, entry } of step) {
       if (entry === undefined) directory.names.delete(name)
@@ -232,6 +241,7 @@ class MemoryDisk implements SimulatedDisk {
     }
     this.#unsafe.push(step)
   }
+  /** Throws if the machine has stopped. */
   #alive(): void {
     if (this.#stopped) throw stopped()
   }

@@ -30,7 +30,9 @@ export type HostHandler = (request: ServedRequest) => ServedResponse | Promise<S
 /** Probabilities for each request, and the range of the delay in each direction. */
 export type NetworkFaults = {
   refused: number
+  /** The connection breaks before the host has seen the request. */
   resetBeforeHandler: number
+  /** The host handles the request, but its response never arrives. */
   lostAnswer: number
   latencyMs: readonly [number, number]
 }
@@ -61,7 +63,7 @@ const resendMs = 250
 
 export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
   const hosts = new Map<string, HostHandler>()
-  /** Callbacks of requests that wait until a direction is restored. */
+  /** The directions that are cut, as `from to`, each with the callbacks of the requests that wait for it. */
   const cuts = new Map<string, (() => void)[]>()
   const faults: NetworkFaults = { refused: 0, resetBeforeHandler: 0, lostAnswer: 0, latencyMs: [0, 0] }
   const latencyMs = (): number => faults.latencyMs[0] + rng.next() * (faults.latencyMs[1] - faults.latencyMs[0])
@@ -79,6 +81,7 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
   }
   const deliver: Deliver = async (served, over, beforeSend) => {
     const to = served.url.host
+    // `beforeSend` runs once a connection is established, which needs both directions
     if (beforeSend !== undefined && hosts.has(to)) {
       await passes(`${served.from} ${to}`, over)
       await passes(`${to} ${served.from}`, over)
@@ -114,6 +117,7 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
   }
 }
 
+/** Simulated clients have no files, so only credentials in the configuration itself work. */
 const noFiles: Secrets = {
   secret(text, path, purpose) {
     if (text !== '' || path === '') return byteText(text)

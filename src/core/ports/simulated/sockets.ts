@@ -61,6 +61,7 @@ class Wire implements SimulatedWire {
   readonly #listeners = new Map<string, Accept>()
   readonly #receivers = new Map<string, Receive>()
   readonly streams = new Set<End>()
+  /** The last port that was chosen automatically. */
   #ports = 40_000
 
   constructor(clock: Clock, rng: Rng) {
@@ -180,11 +181,13 @@ class End implements Stream {
   secure: boolean
   peer!: End
   readonly #wire: Wire
+  /** Data that has arrived and was not read yet. Null is the end of the stream, and stays in the list. */
   readonly #arrived: (Uint8Array | null)[] = []
   /** Data that was written and has not arrived, in order. Null is the end of the stream. */
   readonly #onWay: (Uint8Array | null)[] = []
   #failure: PromhiveError | null = null
   #wake: (() => void) | null = null
+  /** Whether a delivery of `#onWay` is scheduled. */
   #moving = false
 
   constructor(wire: Wire, host: string, remote: Address, secure: boolean) {

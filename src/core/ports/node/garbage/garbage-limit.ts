@@ -24,6 +24,7 @@ const shrinkFrom = 0.95
  */
 export function limitGarbage(limitBytes: number, usualPercent: number): void {
   if (limitBytes === Infinity) return
+  // The flags in force now: those for a process that uses next to no memory
   let current = garbageFlags(limitBytes, 1, usualPercent)
   const check = (): void => {
     const usedBytes = residentBytes()

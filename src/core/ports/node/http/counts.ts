@@ -14,7 +14,10 @@ export interface DialCounts {
   failed(reason: DialFailure): void
 }
 
-/** See `dial` in dial.ts. */
+/**
+ * Opens a socket, and calls `done` with it or with an error. Gives up when performance.now() reaches `dueMs`. Returns a
+ * function that cancels the attempt.
+ */
 export type Dial = (to: Endpoint, onread: net.OnReadOpts | undefined, dueMs: number, done: Dialed) => () => void
 
 export function countedDial(lookup: HostLookup, counts: DialCounts | undefined): Dial {

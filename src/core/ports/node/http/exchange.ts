@@ -102,6 +102,7 @@ export class Deadline {
       this.onOver = null
     }
   }
+  /** Stops watching the time and the signal. Must be called when the request has ended. */
   done(): void {
     deadlines.remove(this)
     this.#signal?.removeEventListener('abort', this.#abort)
@@ -115,6 +116,7 @@ export class Deadline {
  */
 export type WireRequest = Readonly<{
   method: string
+  /** The path and query, or the whole URL for a proxy. */
   target: string
   host: string
   /** Names and values alternately, without the host. */
@@ -137,7 +139,7 @@ export type Exchange = {
    * whether the server has read it.
    */
   readonly repeatable: boolean
-  /** See HttpRequest. */
+  /** If given, the request gets a new connection, and this is awaited before anything is sent on it. */
   readonly beforeSend: (() => Promise<void>) | undefined
   readonly resolve: (response: RawResponse) => void
   readonly reject: (thrown: Error) => void

@@ -29,10 +29,11 @@ export async function decompress(
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
   if (body.length === 0) return into.view()
-  // gzip data ends with its uncompressed length. This may be wrong, so it is limited.
+  // gzip data has at least 18 bytes, and ends with its uncompressed length. This may be wrong, so it is limited.
   // One more byte is reserved to detect that there is no more data
   const claimed =
     body.length < 18 ? 0 : new DataView(body.buffer, body.byteOffset + body.length - 4, 4).getUint32(0, true)
+  // The first reservation trusts the claim only up to a compression of 64 to 1
   into.reserve(Math.min(Math.max(claimed + 1, 4096), bytesMax + 1, body.length * 64 + 1024))
   const inflater = Inflater.take()
   if (inflater === null) return decompressPublic(body, bytesMax, into)
@@ -142,9 +143,11 @@ class Inflater {
     }
     this.#at = input.length - this.#left[1]!
     into.length += room - this.#left[0]!
+    // zlib leaves room in the output only when it has reached the end of the data
     return this.#left[0]! > 0
   }
 
+  /** Returns the inflater to the idle ones, or closes it if there are enough. */
   keep(): void {
     this.#input = nothing
     if (Inflater.#kept.length >= inflatersMax) return this.drop()

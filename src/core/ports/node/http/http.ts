@@ -84,12 +84,14 @@ class NodeHttpClient implements HttpClient {
   readonly #tokens: TokenSource | null
   readonly #tokenClient: HttpClient | null
   readonly #pool: ConnectionPool
+  /** Changes whenever the certificates do. It is part of a route's key, so that old connections are not reused. */
   #tlsVersion = 0
   /**
    * Prepared requests by their headers object, because callers pass the same object for repeated requests.
    * Not stored if files or tokens may change the headers.
    */
   readonly #prepared = new WeakMap<object, Prepared>()
+  /** False if the headers or the route may differ between equal requests, so that none is kept in `#prepared`. */
   readonly #preparable: boolean
   #closed = false
 
@@ -116,6 +118,7 @@ class NodeHttpClient implements HttpClient {
     const deadline = new Deadline(request.timeoutMs, request.signal)
     const prepared = this.#preparedFor(request)
     try {
+      // A prepared request is sent at once. If it is redirected, `follow` gets this response for its first hop
       const first = prepared === undefined ? undefined : await this.#hop(request, prepared.hop, prepared, deadline)
       const response =
         first !== undefined && !isRedirect(first.status)
@@ -152,6 +155,7 @@ class NodeHttpClient implements HttpClient {
     return same ? known : undefined
   }
 
+  /** Sends one request of a chain of redirects. `hop.foreign` means that the chain has left the first host. */
   async #hop(request: HttpRequest, hop: Hop, prepared: Prepared | undefined, deadline: Deadline): Promise<RawResponse> {
     const { method, url } = hop
     try {
@@ -216,6 +220,7 @@ class NodeHttpClient implements HttpClient {
     if (isClear) return { key: `h2c ${url.host}`, endpoint, layers: { target, tls: null, http2: true, proxy: null } }
     if (secure === null && proxy === null)
       return { key: unixSocket === undefined ? url.host : `unix:${unixSocket}`, endpoint, layers: null }
+    // HTTPS and SOCKS need a tunnel. Plain HTTP is sent to an HTTP proxy itself
     const tunnel = proxy !== null && (secure !== null || !proxy.protocol.startsWith('http'))
     // The client's TLS options also apply to the proxy, except for the name of the target
     const { servername: _, ...proxyTls } =
@@ -243,6 +248,7 @@ class NodeHttpClient implements HttpClient {
     })
   }
 
+  /** Decompresses the body if it is compressed. `packed` is then the pooled buffer that holds it. */
   async #finish(request: HttpRequest, response: RawResponse, deadline: Deadline): Promise<HttpResponse> {
     const { status, headers, packed } = response
     const wireBytes = response.body.length
@@ -263,6 +269,7 @@ class NodeHttpClient implements HttpClient {
   }
 }
 
+/** Adds the status of a response that had begun to the error. 0 means that none had. */
 function withStatus(error: PromhiveError, status: number): PromhiveError {
   return status === 0 ? error : new PromhiveError(error.code, error.message, { ...error.detail, status }, error.cause)
 }

@@ -5,6 +5,9 @@
 //
 // If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data
 // arrives. Without pings, all requests would wait until the kernel gives up.
+//
+// An exchange is a request with its deadline and the callbacks for its result. `deadline.over` is the error that has
+// ended the wait, or null.
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'
@@ -14,9 +17,11 @@ import { EofError, tooLarge } from '../net/errors.ts'
 import { ExchangeError, isConnectionClosed, packedMemory, type Exchange } from './exchange.ts'
 import { isPacked } from './zstd.ts'
 
-/** As in Prometheus: ReadIdleTimeout and PingTimeout of Go's HTTP/2 client. */
+/** After this time without data, a ping is sent. As in Prometheus: ReadIdleTimeout of Go's HTTP/2 client. */
 const silenceMsMax = 60_000
+/** How long the answer to a ping may take: Go's PingTimeout. */
 const pingMsMax = 15_000
+/** How long a connection without requests is kept. */
 const idleMsMax = 300_000
 /** Number of bytes that the other side may send before they are processed. Larger than most bodies. */
 const windowBytes = 4 << 20
@@ -76,6 +81,7 @@ export class SharedConnection {
       strictSingleValueFields: false, // configured headers are sent unchanged
       settings: { enablePush: false, initialWindowSize: windowBytes, maxHeaderListSize: 10 << 20 },
     }
+    // The URL is a placeholder: the socket is already connected, and each request names its host
     const session = http2.connect('https://connected', options)
     this.#session = session
     session.on('connect', () => {
@@ -186,6 +192,7 @@ export class SharedConnection {
   }
 }
 
+/** `expired`: timed out or was cancelled. `refused`: got no response, and is sent again. */
 type Outcome = 'done' | 'failed' | 'expired' | 'refused'
 
 /** One request on a SharedConnection. */
@@ -193,9 +200,11 @@ class RequestStream {
   readonly #exchange: Exchange
   readonly #stream: ClientHttp2Stream
   readonly #over: (outcome: Outcome) => void
+  /** 0 until the response's headers arrive. */
   #status = 0
   readonly #headers = noHeaders()
   #body: BodyBuffer
+  /** Set if the body is compressed. It is then the same pooled buffer as `#body`, and must be freed. */
   #packed: BodyBuffer | undefined
   #settled = false
   /** Whether the server has sent END_STREAM. */

@@ -22,6 +22,7 @@ export class TokenSource {
   readonly #options: OAuth2Options
   readonly #files: CredentialFiles
   readonly #client: HttpClient
+  /** The secret that `#token` belongs to. If its file changes, the token is dropped. */
   #secret = ''
   #token: Token | null = null
   #fetching: Promise<Token> | null = null
@@ -73,6 +74,7 @@ export class TokenSource {
     }
     const form = this.#form({ grant_type: 'client_credentials', scope: o.scopes.join(' ') })
     const basic = Buffer.from(`${escaped(byteText(o.clientId))}:${escaped(secret)}`).toString('base64')
+    // Tries the credentials in the header first. If the server refuses them there, they are sent in the body
     if (this.#style !== 'body') {
       const response = await this.#post(form, { authorization: `Basic ${basic}` }, timeoutMs)
       if (this.#style === 'header' || (response.status >= 200 && response.status < 300)) {

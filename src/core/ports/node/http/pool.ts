@@ -1,4 +1,5 @@
-// The connections of one client.
+// The connections of one client. An exchange is a request with its deadline and the callbacks for its result. A route
+// is the way to a target, with proxy and TLS; connections are reused only for the same route.
 //
 //   exchange ─▶ a shared connection (HTTP/2) | an idle one (HTTP/1.1) | a new one, which turns out to be either ─▶ response
 //                                                         └─ was closed by the other side meanwhile ─▶ sent again on a new one
@@ -12,6 +13,7 @@ import type { Deadline, Exchange, RawResponse, WireRequest } from './exchange.ts
 import { Connection, type ConnectionOwner } from './http1.ts'
 import { SharedConnection, type SharedOwner } from './http2.ts'
 
+/** How often idle connections that have expired are closed. */
 const sweepEveryMs = 15_000
 /** Limits of idle connections: for a client, and for one target. */
 const idleMax = 20_000
@@ -32,6 +34,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   readonly #shared = new Map<string, SharedConnection[]>()
   readonly #busy = new Set<Connection | SharedConnection>()
   #sweeper: NodeJS.Timeout | null = null
+  /** Null until `close` is called. Resolves when no connection is busy any more. */
   #closed: PromiseWithResolvers<void> | null = null
 
   constructor(dial: Dial, limits = noLimits) {
@@ -107,6 +110,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     this.#finish()
   }
 
+  /** Removes a connection from the idle ones, without closing it. */
   forget(connection: Connection): void {
     const { key } = connection.route
     const connections = this.#idle.get(key)
@@ -122,6 +126,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     this.#start(exchange, { mayUseIdle: false })
   }
 
+  /** Takes over the socket of the new connection `first`, which has turned out to speak HTTP/2. */
   share(first: Connection, socket: TLSSocket, exchange: Exchange): void {
     this.#busy.delete(first)
     const { route } = exchange
@@ -148,6 +153,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     this.#finish()
   }
 
+  /** Completes a pending `close` if no connection is busy. */
   #finish(): void {
     if (this.#busy.size === 0) this.#closed?.resolve()
   }

@@ -6,10 +6,14 @@ import { splitHostPort } from '../../../model/net/address.ts'
 import { unescaped } from '../../http-request.ts'
 import { parseHttpUrl } from '../../http-url.ts'
 
+/** Returns the proxy for a request's URL, or null for a direct connection. */
 export type ProxyRule = (url: URL) => URL | null
 export type ProxyOptions = Pick<HttpClientOptions, 'proxyUrl' | 'noProxy' | 'proxyFromEnvironment'>
 
-/** @param environment environment variables. Upper-case names win over lower-case ones. */
+/**
+ * Null if no request uses a proxy.
+ * @param environment environment variables. Upper-case names win over lower-case ones.
+ */
 export function proxyRule(
   options: ProxyOptions,
   environment: Readonly<Record<string, string | undefined>>,
@@ -44,6 +48,7 @@ function parseProxy(text: string): URL | null {
   return null
 }
 
+/** `suffix` begins with a dot, and matches subdomains. With `itself`, the domain matches too. `port` '' is any port. */
 type DomainRule = Readonly<{ suffix: string; port: string; itself: boolean }>
 
 /** Returns a function that tells whether a host is reached without a proxy: local hosts, and those in NO_PROXY. */

@@ -57,12 +57,14 @@ export class ResponseReader {
   keepAlive = false
   readonly #bytesMax: number
   readonly #plain: BodyBuffer
+  /** Memory for a compressed body. */
   readonly packed: BodyBuffer
-  /** Memory that the body is read into. */
+  /** Memory that the body is read into: `#plain` or `packed`. */
   body: BodyBuffer
   #state: number = state.status
   /** Remaining bytes of the body or of the present chunk. */
   #left = 0
+  /** 10 for HTTP/1.0, and 11 for HTTP/1.1. */
   #version = 0
   #headBytes = 0
   #headerCount = 0
@@ -70,6 +72,7 @@ export class ResponseReader {
   #lastHeader = ''
   /** Repeated headers. Some of them determine how the response is read. */
   #repeated: { key: string; text: string }[] = none
+  /** The overhead of chunk lines so far; see `chunkWasteBytesMax`. */
   #chunkWaste = 0
   #trailerBytes = 0
   /** The beginning of an incomplete line. */
@@ -126,6 +129,7 @@ export class ResponseReader {
     const { body } = this
     if (body.length + to - at > this.#bytesMax) throw tooLarge(this.#bytesMax)
     body.append(bytes, at, to)
+    // The caller's buffer may refuse the size so far, even if the body goes to `packed`
     if (!this.#plain.accepts(body.length)) throw tooLarge(body.length)
     this.#left -= to - at
     if (this.#left === 0) {
@@ -190,6 +194,7 @@ export class ResponseReader {
     return lf + 1
   }
 
+  /** Appends bytes[at, end) to the incomplete line in `#carry`. */
   #keep(bytes: Buffer, at: number, end: number): void {
     const length = this.#carryLength + end - at
     if (length > this.#carry.length) {
@@ -300,6 +305,7 @@ export class ResponseReader {
 }
 
 const noBytes = Buffer.alloc(0)
+/** A shared empty list, which must not be changed. */
 const none: never[] = []
 
 type Header = Readonly<{ key: string; text: string }>
@@ -308,6 +314,7 @@ type Header = Readonly<{ key: string; text: string }>
 const knownHeaders = new Map<string, Header>()
 const knownHeadersMax = 64
 const knownLineMax = 256
+/** Headers that are not cached, because they differ between responses. */
 const changing: ReadonlySet<string> = new Set(['content-length', 'date'])
 
 function readHeader(line: string): Header {

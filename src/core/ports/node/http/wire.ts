@@ -9,7 +9,7 @@ const own: ReadonlySet<string> = new Set(['host', 'content-length', 'transfer-en
 
 const ports: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 }
 
-/** Host and port of a URL. */
+/** Host and port of a URL. Any scheme other than HTTP and HTTPS is that of a SOCKS proxy, whose port is 1080. */
 export function hostOf({ hostname, port, protocol }: URL): Readonly<{ host: string; port: number }> {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (ports[protocol] ?? 1080)) }
 }

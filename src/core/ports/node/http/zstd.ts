@@ -20,7 +20,10 @@ export function isZstd(encoding: string | undefined): boolean {
   return encoding?.toLowerCase() === 'zstd'
 }
 
-/** Like `decompress` in gunzip.ts, but for zstd. */
+/**
+ * Decompresses all frames of a body into `into`, and returns a view of it. Throws TOO_LARGE if the result exceeds
+ * `bytesMax`, UNAVAILABLE for invalid data, and `deadline.over`, which is the error of a request whose time is up.
+ */
 export async function decompressZstd(
   body: Uint8Array<ArrayBuffer>,
   bytesMax: number,

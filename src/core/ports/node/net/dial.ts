@@ -8,6 +8,7 @@ import type { Address } from '../../../model/net/address.ts'
 import { canceledError, DialTimeout } from './errors.ts'
 import { machineNames, type HostLookup } from './lookup.ts'
 
+/** A host and port, or the path of a Unix socket. */
 export type Endpoint = Address | Readonly<{ path: string }>
 export type Dialed = (error: Error | null, socket: net.Socket | null) => void
 
@@ -79,6 +80,7 @@ export function openSocket(to: Address, timeoutMs: number, signal: Cancellation)
   })
 }
 
+/** Connects to one address. `dueMs`, `done` and the result are as for `dial`. */
 function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => void {
   let socket: net.Socket
   try {
@@ -125,8 +127,10 @@ export function race(
   const first = addresses.filter((address) => net.isIP(address) === preferred)
   const second = addresses.filter((address) => net.isIP(address) !== preferred)
   const families = first.length === 0 ? [second] : second.length === 0 ? [first] : [first, second]
+  /** By index into `families`, where 0 is tried first: the function that cancels that family's current attempt. */
   const cancels: (() => void)[] = []
   let failure: Error | null = null
+  /** The number of families that have not failed yet. */
   let open = families.length
   let timer: NodeJS.Timeout | undefined
   const cancel = (): void => {
@@ -143,6 +147,7 @@ export function race(
         Math.min(dueMs, performance.now() + share),
         (error, socket) => {
           if (socket !== null) {
+            // Cancels the other family's attempt, but not this socket
             cancels[family] = () => {}
             cancel()
             return done(null, socket)

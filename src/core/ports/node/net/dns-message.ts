@@ -6,6 +6,7 @@ import type { RecordOf, RecordType } from '../../resolver.ts'
 
 export type DnsRecord = RecordOf[RecordType]
 export type DnsQuestion = Readonly<{ id: number; name: string; type: RecordType }>
+/** `code` is the response code of DNS, where 0 is success. */
 export type DnsResponse = Readonly<{ code: number; isTruncated: boolean; records: readonly DnsRecord[] }>
 
 const typeCodes: Readonly<Record<RecordType, number>> = { A: 1, NS: 2, MX: 15, AAAA: 28, SRV: 33 }
@@ -15,6 +16,7 @@ const flags = { response: 0x8000, truncated: 0x200, recursion: 0x100 }
 const opt = { rootName: 0, type: 41, datagramBytes: 4096, codeAndVersion: 0, flags: 0, dataBytes: 0 }
 const edns = [opt.rootName, ...words(opt.type, opt.datagramBytes, opt.codeAndVersion, opt.flags, opt.dataBytes)]
 
+/** The bytes of 16-bit numbers, big-endian. */
 function words(...values: number[]): number[] {
   return values.flatMap((value) => [value >> 8, value & 255])
 }
@@ -29,12 +31,14 @@ export function encodeQuery({ id, name, type }: DnsQuestion, withEdns: boolean):
   const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)])
   const counts = { questions: 1, answers: 0, authorities: 0, additional: Number(withEdns) }
   const header = words(id, flags.recursion, counts.questions, counts.answers, counts.authorities, counts.additional)
+  // A 0 ends the name, and 1 is the class IN
   return Buffer.from([...header, ...labels, 0, ...words(typeCodes[type], 1), ...(withEdns ? edns : [])])
 }
 
 /** Null if the message is malformed, or is not the response to this question. */
 export function decodeResponse(message: Buffer, { id, name, type }: DnsQuestion): DnsResponse | null {
   try {
+    // The header has the id at offset 0, the flags at 2, the number of questions at 4, and that of answers at 6
     const bits = message.readUInt16BE(2)
     if (message.readUInt16BE(0) !== id || (bits & flags.response) === 0) return null
     const records: DnsRecord[] = []
@@ -76,7 +80,7 @@ function recordAt(message: Buffer, at: number, type: RecordType): DnsRecord {
   }
 }
 
-/** A name is a list of labels, which may end with a pointer into another name. */
+/** A name is a list of labels, which may end with a pointer into another name. `end` is the offset after it. */
 function nameAt(message: Buffer, start: number): { name: string; end: number } {
   let name = ''
   let end: number | undefined

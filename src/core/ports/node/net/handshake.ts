@@ -33,6 +33,7 @@ export function handshakeOptions(
   return {
     secureContext,
     rejectUnauthorized,
+    // An IP address must not be sent as the server's name; '' sends none
     servername: isIP(names[0]!) === 0 ? names[0]! : '',
     checkServerIdentity(_: string, certificate: PeerCertificate): Error | undefined {
       const errors = names.map((name) =>
@@ -68,6 +69,7 @@ export function handshake(
   hosts: readonly string[],
   protocols?: string[],
 ): Promise<TLSSocket> {
+  // With a known fingerprint, Node must not refuse the certificate. It is checked below instead
   const { known } = settings
   return new Promise((resolve, reject) => {
     const secured = connect({

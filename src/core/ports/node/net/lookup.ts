@@ -25,6 +25,7 @@ const systemLookupsMax = Math.max(2, Number(process.env['UV_THREADPOOL_SIZE'] ??
 
 export function hostLookup(resolver: Resolver = nodeResolver(), hostsFile = '/etc/hosts'): HostLookup {
   const hosts = new HostsFile(hostsFile)
+  /** The running lookups, which callers for the same name share. */
   const asking = new Map<string, Promise<readonly string[]>>()
   const find = async (host: string): Promise<readonly string[]> => {
     const known = hosts.addresses(host)
@@ -98,6 +99,7 @@ function askSystem(host: string): Promise<readonly string[]> {
 /** Names in a file like /etc/hosts. It is read again when it changes. */
 class HostsFile {
   readonly #path: string
+  /** Identifies the version of the file that was read; '' if it is missing. */
   #stamp = ''
   #names = new Map<string, string[]>()
 

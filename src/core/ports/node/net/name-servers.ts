@@ -18,6 +18,7 @@ import {
 const asideMs = 10_000
 const codes = { success: 0, formatError: 1, noSuchName: 3, notImplemented: 4, refused: 5 }
 
+/** Until performance.now() reaches `silentUntilMs`, the server is queried last; 0 if it responds. */
 type Server = { readonly address: Address; silentUntilMs: number }
 
 export class NameServers {
@@ -83,6 +84,7 @@ export class NameServers {
     // Some networks drop EDNS or fragmented datagrams, so the second attempt also uses TCP, which needs neither for a
     // complete response
     if (timeoutMs > this.#timeoutMs) sent.push(send(overTcp, { withEdns: false }))
+    // If all fail, throws the error of the first
     let response = await Promise.any(sent).catch(() => sent[0]!)
     const knowsEdns = response.code !== codes.formatError && response.code !== codes.notImplemented
     if (!knowsEdns) response = await send(this.#transport, { withEdns: false })
@@ -112,6 +114,7 @@ const overUdp: Transport = ({ host, port }, query, receive, fail) => {
   return () => socket.close()
 }
 
+/** Over TCP, each message has its length in two bytes before it. */
 const overTcp: Transport = (to, query, receive, fail) => {
   const socket = connect(to).on('error', fail)
   let bytes = Buffer.alloc(0)

@@ -39,6 +39,7 @@ export function systemRoots(environment: Readonly<Record<string, string | undefi
   const addAll = (directory: string): void => {
     for (const name of namesIn(directory)) ifUsable(() => add(join(directory, name)))
   }
+  /** Returns whether the path could be read, and notes it if permission was lacking. */
   const attempt = (read: (path: string) => void, path: string): boolean => {
     try {
       read(path)

@@ -43,6 +43,7 @@ export class Roots {
   readonly #environment: Readonly<Record<string, string | undefined>>
   #options: SecureContextOptions | null = null
   #context: SecureContext | null = null
+  /** The bundles and directories of authorities that could not be read for lack of permission. */
   #denied: readonly string[] = []
   #version = 0
   constructor(environment: Readonly<Record<string, string | undefined>>) {
@@ -84,6 +85,7 @@ export class TlsSource {
   readonly #files: CredentialFiles
   readonly #roots: Roots
   readonly #paths: readonly string[]
+  /** Identifies the versions of the authorities and files from which `#settings` was built. */
   #stamp = ''
   #settings: TlsSettings | null = null
 
@@ -116,6 +118,7 @@ export class TlsSource {
   #build(): TlsConnect {
     const o = this.#options
     if (o === undefined) return { secureContext: this.#roots.context(), rejectUnauthorized: true }
+    // Each is the inline text, or else the content of the file; '' if neither is set
     const ca = this.#files.secret(o.ca, o.caFile, 'CA cert')
     const cert = this.#files.secret(o.cert, o.certFile, 'specified client cert')
     const key = this.#files.secret(o.key, o.keyFile, 'specified client key')

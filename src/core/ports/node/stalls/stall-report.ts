@@ -10,7 +10,10 @@ import type { StallRecord } from '../../stall-record.ts'
 import { nodeLogger, type LogFormat } from '../logger.ts'
 import { stackOf } from './thread-stack.ts'
 
-/** `workerId` is Node's `threadId`; null for the main thread. */
+/**
+ * `workerId` is Node's `threadId`; null for the main thread. `cells` is the shared memory in which the thread shows its
+ * progress and names its work.
+ */
 export type WatchedThread = Readonly<{ name: string; workerId: number | null; cells: Int32Array }>
 type Options = Readonly<{ timeoutMs: number; recordPath: string; logFormat: LogFormat; mainCells: Int32Array }>
 
@@ -18,7 +21,7 @@ const stepMsMax = 2_000
 
 export async function endStuckProcess(stuck: WatchedThread, options: Options): Promise<void> {
   const { timeoutMs, recordPath, logFormat, mainCells } = options
-  // Several workers may notice a stuck main thread at once
+  // Several workers may notice a stuck main thread at once. Only the first to set this flag goes on
   if (Atomics.exchange(mainCells, cell.isEnding, 1) === 1) return
 
   try {

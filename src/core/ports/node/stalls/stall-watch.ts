@@ -10,8 +10,9 @@ import { StallMeter } from './stall-meter.ts'
 import { endStuckProcess, type WatchedThread } from './stall-report.ts'
 import { exposeThread, newProgressCells, viewOf } from './thread-state.ts'
 
+/** `recordPath` is the file in which a stall is recorded for the next start. */
 export type StallOptions = Readonly<{ timeoutMs: number; recordPath: string; logFormat: LogFormat }>
-/** What each thread needs for watching. `mainCells` are the progress cells of the main thread. */
+/** What each thread needs for watching. `mainCells` is the shared memory where the main thread shows its progress. */
 export type StallSetup = StallOptions & Readonly<{ mainCells: Int32Array }>
 
 /** Pauses of the garbage collector would exceed a shorter timeout. */
@@ -49,6 +50,7 @@ export class StallWatch {
   }
 
   #check(): void {
+    // This timer has run, which shows the other threads that this one is not stuck
     noteIdle()
     for (const [thread, meter] of this.#meters)
       if (meter.check() >= this.setup.timeoutMs) void endStuckProcess(thread, this.setup)

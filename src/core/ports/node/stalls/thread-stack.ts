@@ -12,6 +12,7 @@ const evaluation = { expression: 'Error.stackTraceLimit = 30, new Error().stack'
 export function stackOf(workerId: number | null): Promise<string> {
   return new Promise((resolve) => {
     const session = new (process.getBuiltinModule('node:inspector').Session)()
+    // The first two lines are `Error` and the frame of the expression itself
     const finish = (evaluated: Evaluated | undefined): void =>
       resolve(String(evaluated?.result?.value).split('\n').slice(2).join('\n'))
 

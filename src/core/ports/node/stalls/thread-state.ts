@@ -1,4 +1,5 @@
-// Reads what a thread of this process is doing, from its progress cells and from Linux's /proc.
+// Reads what a thread of this process is doing, from Linux's /proc and from its progress cells. These are shared memory
+// that the thread updates as it works.
 import { readFileSync, readlinkSync } from 'node:fs'
 import { cell, cellCount, shareProgress } from '../../../base/thread/progress.ts'
 import type { ThreadState, ThreadView } from './stall-meter.ts'
@@ -33,6 +34,7 @@ function stateOf(kernelThreadId: number): ThreadState {
     // See proc_pid_stat(5). The fields follow the thread's name, which is in parentheses and may contain anything
     const text = readFileSync(`/proc/self/task/${kernelThreadId}/stat`, 'latin1')
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
+    // Field 0 is the state, and 11 and 12 are the user and system CPU time. `held` is waiting for the disk, or stopped
     const kind = fields[0] === 'R' ? 'running' : fields[0] === 'S' ? 'sleeping' : 'held'
     return { kind, cpuMs: (Number(fields[11]) + Number(fields[12])) * tickMs }
   } catch {
