@@ -74,7 +74,7 @@ export class Network {
   }
 
   async #connected(caller: Socket, to: string, port: number): Promise<void> {
-    this.#own(caller)
+    this.#track(caller)
     // Finds out which program has connected, by looking for the socket among the open files of each process
     const from = callerOf(caller.remotePort ?? 0, caller.localPort ?? 0, this.#pids) ?? outside
     const there = this.link(from, to)
@@ -84,7 +84,7 @@ export class Network {
     await back.open()
     if (caller.destroyed) return
     const server = createConnection({ host: loopback, port, allowHalfOpen: true, noDelay: true })
-    this.#own(server)
+    this.#track(server)
     const end = (): void => {
       caller.destroy()
       server.destroy()
@@ -97,7 +97,7 @@ export class Network {
   }
 
   /** Tracks a socket so that `close` can destroy it, and ignores its errors. */
-  #own(socket: Socket): void {
+  #track(socket: Socket): void {
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
     socket.on('error', () => {})

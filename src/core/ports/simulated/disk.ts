@@ -234,7 +234,7 @@ class MemoryDisk implements SimulatedDisk {
     if (why !== null) throw new PromhiveError('INTERNAL', `cannot ${operation} ${path}: ${why}`, { path })
   }
   /** Adds, replaces or removes names. The change is visible at once, but not yet durable. */
-  #rename(step: NameStep): void {
+  #changeNames(step: NameStep): void {
     for (const { directory, name, entry } of step) {
       if (entry === undefined) directory.names.delete(name)
       else directory.names.set(name, entry)
@@ -242,7 +242,7 @@ class MemoryDisk implements SimulatedDisk {
     this.#unsafe.push(step)
   }
   /** Throws if the machine has stopped. */
-  #alive(): void {
+  #checkAlive(): void {
     if (this.#stopped) throw stopped()
   }
 
@@ -276,7 +276,7 @@ class MemoryDisk implements SimulatedDisk {
   }
 
   open(path: string, mode: 'read' | 'create' | 'append'): DiskFile {
-    this.#alive()
+    this.#checkAlive()
     let file: Inode
     if (mode === 'read') file = this.#file('open', path)
     else {
@@ -285,7 +285,7 @@ class MemoryDisk implements SimulatedDisk {
       if (entry === undefined || mode === 'create') this.#change('create', path)
       if (entry === undefined) {
         file = { content: new Uint8Array(0), size: 0, safe: new Uint8Array(0), modifiedMs: this.#nowMs() }
-        this.#rename([{ directory: parent, name, entry: file }])
+        this.#changeNames([{ directory: parent, name, entry: file }])
       } else file = this.#file('open', path)
       if (mode === 'create') this.#resize(file, 0)
     }
@@ -296,7 +296,7 @@ class MemoryDisk implements SimulatedDisk {
     const epoch = this.#epoch
     let open = true
     const check = (): void => {
-      this.#alive()
+      this.#checkAlive()
       if (!open || epoch !== this.#epoch)
         throw new PromhiveError('INTERNAL', `cannot use ${path}: file is closed`, { path })
     }
@@ -385,7 +385,7 @@ class MemoryDisk implements SimulatedDisk {
   }
 
   read(path: string): Uint8Array {
-    this.#alive()
+    this.#checkAlive()
     const file = this.#file('read', path)
     const why = this.failing?.('read', path) ?? null
     if (why !== null) throw new PromhiveError('INTERNAL', `cannot read ${path}: ${why}`, { path })
@@ -397,32 +397,32 @@ class MemoryDisk implements SimulatedDisk {
     file.close()
   }
   exists(path: string): boolean {
-    this.#alive()
+    this.#checkAlive()
     return this.#find(path) !== undefined
   }
   stat(path: string): FileStat {
-    this.#alive()
+    this.#checkAlive()
     const entry = this.#find(path)
     if (isDirectory(entry)) return { sizeBytes: 0, modifiedMs: 0, isDirectory: true }
     const file = this.#file('stat', path)
     return { sizeBytes: file.size, modifiedMs: file.modifiedMs, isDirectory: false, links: file.links ?? 1 }
   }
   list(path: string): string[] {
-    this.#alive()
+    this.#checkAlive()
     const entry = this.#find(path)
     if (entry !== undefined && !isDirectory(entry))
       throw new PromhiveError('INTERNAL', `cannot list ${path}: not a directory`, { path })
     return entry === undefined ? [] : [...entry.names.keys()].filter((name) => !isForeignFile(name)).sort()
   }
   makeDirectory(path: string): void {
-    this.#alive()
+    this.#checkAlive()
     let at = this.#root
     for (const part of path.split('/').filter((p) => p !== '' && p !== '.')) {
       let next = at.names.get(part)
       if (next === undefined) {
         this.#change('make directory', path)
         next = newDirectory()
-        this.#rename([{ directory: at, name: part, entry: next }])
+        this.#changeNames([{ directory: at, name: part, entry: next }])
       }
       if (!isDirectory(next))
         throw new PromhiveError('INTERNAL', `cannot create directory ${path}: file exists`, { path })
@@ -441,7 +441,7 @@ class MemoryDisk implements SimulatedDisk {
       throw new PromhiveError('INTERNAL', `cannot rename ${from}: directory not empty`, { path: from })
     if (existing === entry) return
     if (existing !== undefined && !isDirectory(existing)) this.#unlink(existing)
-    this.#rename([
+    this.#changeNames([
       { directory: source.parent, name: source.name, entry: undefined },
       { directory: target.parent, name: target.name, entry },
     ])
@@ -452,7 +452,7 @@ class MemoryDisk implements SimulatedDisk {
     const target = this.#parent('link', to)
     if (target.parent.names.has(target.name))
       throw new PromhiveError('INTERNAL', `cannot link ${from}: file already exists`, { path: from })
-    this.#rename([{ directory: target.parent, name: target.name, entry: file }])
+    this.#changeNames([{ directory: target.parent, name: target.name, entry: file }])
     file.links = (file.links ?? 1) + 1
   }
   #unlink(file: Inode): void {
@@ -460,14 +460,14 @@ class MemoryDisk implements SimulatedDisk {
     if (file.links <= 0) this.#freeBytes += file.size
   }
   remove(path: string): void {
-    this.#alive()
+    this.#checkAlive()
     const { parent, name } = this.#split(path)
     const entry = parent?.names.get(name)
     if (parent === null || entry === undefined) return
     if (isDirectory(entry)) for (const inner of entry.names.keys()) this.remove(`${path}/${inner}`)
     this.#change('remove', path)
     if (!isDirectory(entry)) this.#unlink(entry)
-    this.#rename([{ directory: parent, name, entry: undefined }])
+    this.#changeNames([{ directory: parent, name, entry: undefined }])
   }
   syncDirectory(path: string): void {
     this.#change('sync directory', path)
@@ -486,7 +486,7 @@ class MemoryDisk implements SimulatedDisk {
     this.syncDirectory(path)
   }
   lock(path: string): DiskLock {
-    this.#alive()
+    this.#checkAlive()
     if (this.#locks.has(path))
       throw new PromhiveError('UNAVAILABLE', `cannot lock ${path}: held by another process`, { path })
     this.#locks.add(path)

@@ -83,7 +83,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   close(): Promise<void> {
     this.#closed ??= Promise.withResolvers()
     this.retire(() => true)
-    this.#finish()
+    this.#completeClose()
     return this.#closed.promise
   }
 
@@ -107,7 +107,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     this.#busy.delete(connection)
     if (this.#closed !== null || state === 'unusable' || this.#idleCount >= idleMax) connection.destroy()
     else this.#keep(connection)
-    this.#finish()
+    this.#completeClose()
   }
 
   /** Removes a connection from the idle ones, without closing it. */
@@ -150,11 +150,11 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
       if (others.length === 0) this.#shared.delete(key)
       else this.#shared.set(key, others)
     } else if (this.#closed !== null) connection.close()
-    this.#finish()
+    this.#completeClose()
   }
 
   /** Completes a pending `close` if no connection is busy. */
-  #finish(): void {
+  #completeClose(): void {
     if (this.#busy.size === 0) this.#closed?.resolve()
   }
 

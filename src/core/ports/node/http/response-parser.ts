@@ -154,7 +154,7 @@ export class ResponseReader {
       )
     }
     if (lf === end) {
-      this.#keep(bytes, at, end)
+      this.#appendToCarry(bytes, at, end)
       // If the other side does not speak HTTP, its first line may never end
       if (this.#state === state.status && !startsLikeHttp(this.#carry, this.#carryLength))
         throw malformedResponse(this.#carry.toString('latin1', 0, this.#carryLength))
@@ -163,7 +163,7 @@ export class ResponseReader {
     let line: string
     if (this.#carryLength === 0) line = bytes.toString('latin1', at, lf)
     else {
-      this.#keep(bytes, at, lf)
+      this.#appendToCarry(bytes, at, lf)
       line = this.#carry.toString('latin1', 0, this.#carryLength)
       this.#carryLength = 0
     }
@@ -195,7 +195,7 @@ export class ResponseReader {
   }
 
   /** Appends bytes[at, end) to the incomplete line in `#carry`. */
-  #keep(bytes: Buffer, at: number, end: number): void {
+  #appendToCarry(bytes: Buffer, at: number, end: number): void {
     const length = this.#carryLength + end - at
     if (length > this.#carry.length) {
       const grown = Buffer.allocUnsafeSlow(Math.max(256, length * 2))
