@@ -1,5 +1,8 @@
 // The last phase of sum, avg, count and similar aggregations: converts the accumulated state of each group and step (a
 // `PartialAggregate`, see aggregation.ts) to a vector.
+// A cell is one group at one step, and its `state` is 0 if it is empty. `nextRow` returns the index of a new row's
+// first cell, and `pushRow` then adds the row. `budget.tick` counts work, so that the query can be cancelled or time
+// out.
 import type { Histogram } from '../core/model/histogram.ts'
 import { compact, divide } from '../core/model/histogram-arithmetic.ts'
 import { finishSum } from '../core/model/histogram-sum.ts'
@@ -70,14 +73,20 @@ export function finishPart(
       }
       any = true
     }
+    // A group without results is not added, and its cells are cleared for the next group.
     if (any) pushRow(out, labels[group]!, row, part.dropNames[group] === 1)
     else out.presence.fill(0, base, base + steps)
   }
+  // Groups without `__name__`, `__type__` and `__unit__` stay distinct if a later operation removes these labels.
   out.distinctWithoutNames =
     out.labels.length === 0 || !out.labels.some((own) => own.some((name, i) => i % 2 === 0 && isMetadataLabel(name)))
   return out
 }
 
+/**
+ * `rest` is the rounding error of the compensated sum. `sum` also holds the value of min, max and group, and the sum of
+ * squared deviations for stddev and stdvar. `incremental` marks an avg that keeps a running mean.
+ */
 function finishFloat({ state, sum, rest, count, mean }: PartialAggregate, op: AccumulatedOp, cell: number): number {
   if (op === 'sum') return sum[cell]! + rest[cell]!
   if (op === 'avg') {
@@ -90,6 +99,7 @@ function finishFloat({ state, sum, rest, count, mean }: PartialAggregate, op: Ac
   return sum[cell]!
 }
 
+/** Null if the cell has no result, because it mixes floats and histograms, or has incompatible buckets. */
 function finishHistogram(
   part: PartialAggregate,
   op: AccumulatedOp,
@@ -143,6 +153,7 @@ export function accumulated(
   annotations: Annotations,
   budget: Budget,
 ): PartialAggregate {
+  // Functions remove metric names lazily. `settleNames` completes that, so that no removed name forms a group.
   if (groupsByMetadata(names, without)) settleNames(input)
   const accumulator = new Accumulator(op, input.steps, new Grouping(names, without, budget), span, annotations, budget)
   for (let i = 0; i < input.length; i++) {

@@ -5,6 +5,7 @@
 // A cell is one group at one step, and K is the number of steps. A series comes as a row of K values from the index
 // `from`, with a `presence` of 0 at steps without a sample; `base` is the first cell of its group. `rest` is the
 // compensation of a Kahan–Neumaier sum: the rounding error so far. `x !== x` tests for NaN.
+// `budget.tick` counts work, so that the query can be cancelled or time out.
 import { addInPlace } from './functions/histogram-kernels.ts'
 import { labelSetBytes } from '../core/base/query-memory/estimate.ts'
 import { counterReset, type Histogram } from '../core/model/histogram.ts'
@@ -167,6 +168,7 @@ export class Accumulator {
   #count = new Float64Array(0)
   #mean = new Float64Array(0)
   #dropNames = new Uint8Array(0)
+  /** The number of groups for which the columns have room. */
   #capacity = 0
   #createdUs: number[] | null = null
   #histograms: Map<number, HistogramCell> | null = null
@@ -580,6 +582,7 @@ export class Accumulator {
     this.#state[cell]! |= incremental
   }
 
+  /** `otherCount` is the number of histograms in `theirs` for an avg, and 0 for a sum. */
   #mergeHistograms(cell: number, theirs: HistogramCell, wasEmpty: boolean, otherCount: number): void {
     this.#histograms ??= new Map()
     const known = this.#histograms.get(cell)

@@ -1,6 +1,7 @@
 // Warnings and infos of a query. Equal texts are reported once, with the position of the last one.
 // Details and the position `(line:column)` are added when the texts are printed. Texts: prometheus
 // util/annotations/annotations.go.
+// A `span` is the position in the query that an annotation refers to, and `name` is a metric's name.
 import { quote } from '../core/model/labels.ts'
 import { momentOf, printMoment } from '../core/model/moment.ts'
 import { formatFloatE, formatFloatG } from '../core/model/number-text.ts'
@@ -204,6 +205,7 @@ export class Annotations {
   }
 }
 
+/** Appends the metric's name, unless that is ''. */
 function named(text: string, name: string): string {
   return name === '' ? text : `${text} for metric name ${quote(name)}`
 }

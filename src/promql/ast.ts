@@ -54,6 +54,7 @@ export type VectorSelector = Readonly<{
   matchers: readonly Matcher[]
   offset: DurationExpr | null
   at: AtModifier | null
+  /** Whether the modifier `anchored` follows the selector or its range. Likewise for `smoothed`. */
   anchored: boolean
   smoothed: boolean
 }>
@@ -88,11 +89,13 @@ export type Aggregate = Readonly<{
   kind: 'aggregate'
   span: Span
   op: AggregateOp
+  /** The first argument of topk, quantile, count_values and the like; null for aggregations without one. */
   param: Expr | null
   expr: Expr
   grouping: readonly string[]
   without: boolean
 }>
+/** `</` and `>/` trim the buckets of a native histogram. */
 export type BinaryOp =
   | '+'
   | '-'
@@ -122,6 +125,7 @@ export type VectorMatching = Readonly<{
   on: boolean
   /** Labels of group_left / group_right. */
   include: readonly string[]
+  /** The values of `fill_left` and `fill_right`, which stand in for missing series; null if not given. */
   fillLeft: number | null
   fillRight: number | null
 }>
@@ -131,6 +135,7 @@ export type Binary = Readonly<{
   op: BinaryOp
   left: Expr
   right: Expr
+  /** Whether a comparison has the modifier `bool`. */
   returnBool: boolean
   /** Null unless both sides are vectors. */
   matching: VectorMatching | null

@@ -54,6 +54,7 @@ const unsettledBytesPerValue = 4 << 10
  */
 export class Budget {
   readonly #options: BudgetOptions
+  /** The work since the last poll. */
   #work = 0
   #current = 0
   #peak = 0
@@ -147,7 +148,10 @@ export class Budget {
     if (count > Math.max(this.#options.samplesMax * responseBytesPerSample, responseBytesMin)) throw tooManySamples()
   }
 
-  /** Records and checks the peak of a leaf: the samples that its shards held together. `current` does not change. */
+  /**
+   * Records and checks the peak of a leaf: the samples that its shards held together. `current` does not change. A leaf
+   * is the part of a query that reads one selector.
+   */
   notePeak(samples: number): void {
     if (samples > this.#peak) this.#peak = samples
     if (samples > this.#options.samplesMax) throw tooManySamples()
@@ -175,6 +179,7 @@ export class Budget {
 
   poll(mayPause = true): void {
     this.#work = 0
+    // Shows that this thread is making progress, and does not hang.
     noteProgress()
     const { isCanceled, deadlineMs, nowMs, pause } = this.#options
     if (isCanceled !== undefined && isCanceled())

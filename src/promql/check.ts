@@ -131,6 +131,7 @@ class Checker {
     const { op, left, right, span } = expr
     const leftType = this.check(left)
     const rightType = this.check(right)
+    // The parser gives every operator a matching. It is set to null below unless both sides are vectors.
     const matching = expr.matching!
     const isSet = setOperators.has(op)
     const scalars = leftType === 'scalar' && rightType === 'scalar'
@@ -186,6 +187,7 @@ class Checker {
     const { args, span, func } = call
     const { argTypes, variadic, returnType } = functionSignatures.get(func)!
     const name = quote(func)
+    // With `variadic` n > 0, the last argument is optional and may occur up to n times; with −1, any number of times.
     if (variadic === 0) {
       if (args.length !== argTypes.length) {
         this.#problem(span, `expected ${argTypes.length} argument(s) in call to ${name}, got ${args.length}`)
@@ -232,6 +234,7 @@ class Checker {
 
   #selector({ name, matchers, span }: VectorSelector): void {
     if (name !== '') {
+      // The last matcher is that of the name before the braces.
       for (const matcher of matchers.slice(0, -1)) {
         if (matcher.name !== '__name__') continue
         this.#problem(span, `metric name must not be set twice: ${quote(name)} or ${quote(matcher.value)}`)

@@ -26,8 +26,10 @@ export function durationValue(
   if (typeof value !== 'number') return failed(value.why, value.span)
   if (!Number.isFinite(value)) return failed('duration is NaN or infinite')
   if (value <= 0 && !allowNegative) return failed('duration must be greater than 0')
+  // The limit of Go's time.Duration, which counts nanoseconds in 64 bits.
   if (Math.abs(value) > 2 ** 63 / 1e9) return failed('duration is out of range')
   const ms = Math.trunc(value * 1000)
+  // The comparison turns −0 into 0.
   return { ms: ms === 0 ? 0 : ms, problem: null }
 }
 

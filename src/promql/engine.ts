@@ -104,6 +104,7 @@ export function* leavesSteps(
       }
 
       evaluation.provide(index, [result])
+      // Corrects the query's memory reservation to what its values really take.
       evaluation.settleMemory({ isReserved: true })
       provided.add(index)
     }

@@ -282,6 +282,7 @@ export class Evaluation {
     } else if (isInstant && value.kind === 'scalar')
       shown = { kind: 'scalar', timeMs: grid.startMs, value: value.values[0]! }
     else {
+      // Functions remove metric names lazily, and `settleNames` completes that.
       let vector = value.kind === 'scalar' ? toVector(value.values, this.#context()) : settleNames(value.vector)
       if (features.delayedNameRemoval) vector = this.#removeFlaggedNames(vector)
       if (isInstant && type === 'vector') shown = { kind: 'vector', timeMs: grid.startMs, vector }
@@ -513,6 +514,7 @@ export class Evaluation {
     let total = 0
     for (const samples of inner.stats.samples) total += samples
     if (stats.samples.length > 0) stats.samples[stats.samples.length - 1]! += total
+    // With an offset and a range of 0, all samples that the subquery has read count for the only step.
     mergeSubqueryRead(stats.read, node.grid, inner.stats.read, node.of.grid, 0, 0)
     let slices = this.#slices(node.of)
     if (this.#plan.features.delayedNameRemoval)
@@ -554,9 +556,11 @@ export class Evaluation {
     if (op === 'topk' || op === 'bottomk' || op === 'limitk') {
       if (max < 1) return emptyVector(input.steps)
       if (hasNaN) throw executionError('Parameter value is NaN')
+      // The limits are −2⁶³, and the largest float below 2⁶³.
       if (min <= -9223372036854775808) throw executionError(`Scalar value ${formatFloatG(min)} underflows int64`)
       if (max >= 9223372036854774784) throw executionError(`Scalar value ${formatFloatG(max)} overflows int64`)
       if (op === 'limitk') return keepFirst(input, aggregation, values, budget)
+      // `values` has k for each step, so the fixed k of 0 is not used.
       return keepExtremes(input, aggregation, 0, this.#annotations, budget, values)
     }
 

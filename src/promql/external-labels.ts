@@ -72,6 +72,7 @@ function rewrite(expr: Expr, needed: Names, external: External): Expr {
       }
     case 'aggregate': {
       const { op, grouping, without } = expr
+      // The external labels that the groups keep: those in `by`, or those not in `without`.
       const grouped = new Set([...external.values.keys()].filter((name) => grouping.includes(name) !== without))
       const keepsLabels = ['topk', 'bottomk', 'limitk', 'limit_ratio'].includes(op)
       return {
@@ -129,6 +130,7 @@ function addExternalLabels(expr: Expr, needed: Names, external: External): Expr 
   return [...needed]
     .filter((name) => !external.hidden.has(name))
     .reduce<Expr>((inner, name) => {
+      // Destination, replacement, source and pattern. The replacement doubles each `$`, so that it stays literal.
       const texts = [name, external.values.get(name)!.replaceAll('$', '$$$$'), name, '']
       return {
         kind: 'call',
@@ -162,6 +164,7 @@ function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
   if (own === undefined) return [matcher]
   const { name, kind, value } = matcher
   const compiled = compileMatcher(matcher)
+  // The matcher must change only if it treats the external value and an absent label differently.
   const isOwn = compiled.matches(own)
   const isAbsent = compiled.matches('')
   if (isOwn === isAbsent) return [matcher]
@@ -177,6 +180,7 @@ function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
  * patterns throw.
  */
 function withoutEmpty(name: string, pattern: string): string[] {
+  // Removes parentheses around the whole pattern, and then its empty alternatives at either end.
   const inner = /^\((?:\?:)?([^()?][^()]*)\)\??$/s.exec(pattern)?.[1] ?? pattern
   const others = inner.replace(/^\|+|(?<!\\)\|+$/g, '')
   if (!compileMatcher({ name, kind: '=~', value: others }).matches('')) return [others]

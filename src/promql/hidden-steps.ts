@@ -23,6 +23,7 @@ export function withoutSteps(value: QueryValue, hidden: HiddenSteps): QueryValue
       return { ...value, order: order.filter((row) => rowHasSamples(vector.presence, row * grid.steps, grid.steps)) }
     }
     case 'samples': {
+      // Without a grid of evaluation times, these are the raw samples of a range vector.
       if (value.grid === undefined) return value
       const series = value.series.map((one) => withoutTimes(one, isHidden))
       return { ...value, series: series.filter(({ times, histograms }) => times.length + histograms.length > 0) }

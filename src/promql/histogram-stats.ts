@@ -14,6 +14,7 @@ export function stripBuckets(columns: SampleColumns): void {
   for (let i = 0; i < columns.length; i++) {
     const histogram = histograms[i] ?? null
     if (histogram === null) continue
+    // Staleness markers stay as they are. Only a NaN can be one, so that is tested first.
     if (columns.values[i] !== columns.values[i] && isStaleAt(columns.bits, i)) continue
     let hint: CounterReset = histogram.counterReset
     if (hint === counterReset.unknown && before !== null)

@@ -21,7 +21,10 @@ export function sharedReference(expr: Expr, times: TimesOfQuery): Reference | nu
   let shared: Reference | null = null
   let differ = false
 
-  /** @returns whether the expression has a selector. */
+  /**
+   * @returns whether the expression has a selector.
+   * @param around the subqueries that enclose it, the outermost first.
+   */
   const visit = (part: Expr, around: readonly Subquery[]): boolean => {
     const type = valueType(part)
     if (type !== 'vector' && type !== 'matrix') return false

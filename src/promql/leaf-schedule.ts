@@ -38,7 +38,11 @@ export type ScheduleOptions = Readonly<{
 /** Up to this number of series in each storage worker, sending them costs less than another stage. */
 const fewSeriesMax = 32
 
-/** Why the coordinator evaluates a node that shards could evaluate. */
+/**
+ * Why the coordinator evaluates a node that shards could evaluate. `otherSources`: the leaf reads from before
+ * `pushdownFromMs`. `fewSeries`: sending the series is cheaper. `largeSide`: the other operand is too large to send, or
+ * has failed. `equalLabels`: the pushdown has failed, or has given equal labels on two shards.
+ */
 export type KeptReason = 'otherSources' | 'fewSeries' | 'largeSide' | 'equalLabels'
 
 /** One leaf on its way through the stages. */
@@ -108,6 +112,7 @@ export class LeafSchedule {
       const links = task.chain?.links ?? []
       if (task.selected === null && links.some(isJoin)) {
         const checksNarrowing = this.#narrowing?.allows(task.index) === true
+        // A worker with more than `countsAbove` series returns only their number, and no vector.
         this.#stage.push({ task, leaf: { ...leaf, countsAbove: this.#fewSeriesMax, checksNarrowing } })
       } else if (links.every(({ operands }) => operands.every(isReady))) {
         if (task.mayNarrow) task.leaf = yield* this.#narrowing!.narrowSteps(task.index, leaf, task.selected!.series)
@@ -129,10 +134,12 @@ export class LeafSchedule {
     if (countsAbove !== undefined) {
       task.selected = { series: results.reduce((sum, { stats }) => sum + stats.series, 0), workers: results.length }
       task.mayNarrow = results.every(({ isNarrowable }) => isNarrowable === true)
+      // If any worker has only counted, the leaf runs again in a later stage.
       if (results.some(({ vector }) => vector === null)) return
       keepFrom(task, 0, 'fewSeries')
     } else if (pushdown !== undefined && !this.#areIndependent(results)) {
       keepFrom(task, 0, 'equalLabels')
+      // If any worker has applied the pushdown, the leaf runs again. Otherwise the results are plain, and can be used.
       if (results.some((result) => result.pushdown !== undefined)) return
     }
     this.#evaluation.provide(task.index, results, task.chain)
@@ -180,6 +187,7 @@ export class LeafSchedule {
       }
       const { series, workers } = selected!
       if (operand.length * workers > series) return null
+      // Only the labels that the join uses are sent. `settleNames` first completes a pending removal of metric names.
       const labels = joinedLabels(link, settleNames(operand).labels)
       const memory = new LiveMemory()
       memory.addVector({ ...operand, labels, values: operand.values.subarray(0, operand.length * operand.steps) })

@@ -3,6 +3,10 @@
 //
 // A vector has a row for each series, and a cell for each of its steps (vector.ts). A series' signature is its labels
 // that `on` or `ignoring` selects. Series match if their signatures are equal.
+// `presence` says whether a cell is empty, a float or a histogram. `nextRow` returns the index of a new row's first
+// cell, and `pushRow` then adds the row. Functions remove metric names lazily, and `settleNames` completes that in
+// place. The trim operators are `</` and `>/`. `budget.tick` counts work, so that the query can be cancelled or time
+// out.
 import { growTo } from '../core/base/grow-column.ts'
 import { LabelSetNumbers } from '../core/model/label-sets.ts'
 import { labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../core/model/labels.ts'
@@ -314,6 +318,7 @@ class Join {
     this.#steps = left.steps
     this.#compares = isComparison(context.op)
     this.#trims = context.op === '</' || context.op === '>/'
+    // Trim operators have no result for floats, so their function is only a placeholder.
     this.#float = this.#trims ? () => 0 : scalarOperation(context.op)
     this.#include = new Set(matching.include)
     this.#labelSet = new Set(matching.labels)
@@ -359,6 +364,8 @@ class Join {
     const one = this.#one
     const steps = this.#steps
     for (let j = 0; j < one.length; j++) ones[this.#oneOf[j]!]!.push(j)
+    // The earliest step at which two series have the same signature, and their rows. `holder` has the last row seen at
+    // each step, or −1.
     let first = Infinity
     let clash: readonly [number, number] | null = null
     for (const candidates of ones) {
@@ -547,6 +554,7 @@ class Join {
     }
   }
 
+  /** Returns the cell for a result at step `k`, and adds the row if it is the first. Throws if the cell is taken. */
   #place(target: Target, k: number): number {
     if (target.row < 0)
       target.row = this.#rows.row(target.labels, target.number, this.#context.returnBool, target.createdUs)

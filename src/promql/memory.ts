@@ -25,6 +25,7 @@ export class LiveMemory {
     if (this.#isNew(series)) this.bytes += listBytes(series, rawSeriesBytes)
   }
 
+  /** Adds the result of a leaf, the part of a query that reads one selector. */
   addLeaf({ vector, kept, parts, raw, profiles, pushdown }: LeafResult): void {
     for (const { byteLength } of pushdown?.fingerprints ?? []) this.bytes += byteLength
     for (const one of [vector, ...kept]) if (one !== null) this.addVector(one)
@@ -47,10 +48,12 @@ export class LiveMemory {
   }
 
   #isNew(value: object): boolean {
+    // Adds the value to the set, which grows only if the value is new.
     return this.#seen.size < this.#seen.add(value).size
   }
 }
 
+/** 700 bytes are an estimate for the objects themselves, and each float takes 16 with its time. */
 export function rawSeriesBytes({ labels, times, histograms }: RawSeries): number {
   return 700 + labelSetBytes(labels) + times.length * 16 + histogramRowBytes(histograms)
 }

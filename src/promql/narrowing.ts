@@ -6,6 +6,8 @@
 // Prometheus reads all series, and reports errors and annotations also for those that the join drops. So a selector
 // stays as it is unless three things rule these out: the query's text (plan/narrowable.ts), the stored series
 // (`narrowableSeries`), and the other side (`hasClash`). Statistics and limits count only the series that are read.
+// A leaf is the part of a query that reads one selector, and `index` is its number in the plan. A series' signature is
+// its labels in `on`. The "many" side of a join is the one that may have several series with one signature.
 import type { Steps } from '../core/base/steps.ts'
 import { labelValue } from '../core/model/labels.ts'
 import type { Matcher } from '../core/model/matcher.ts'
@@ -49,6 +51,7 @@ export class Narrowing {
   /** The leaves of the other side, which must have been provided before `narrowSteps`. */
   leavesBefore(index: number): number[] {
     const nodes = new Set<Node>([this.#leaves.get(index)!.other])
+    // The iterator of a Set also visits what is added meanwhile, so this collects all descendants.
     for (const node of nodes) for (const child of childrenOf(node)) nodes.add(child)
     return [...nodes].flatMap((node) => (node.kind === 'leaf' ? [node.leaf] : [])).sort((a, b) => a - b)
   }
@@ -60,6 +63,7 @@ export class Narrowing {
   *narrowSteps(index: number, leaf: Leaf, series: number): Steps<Leaf> {
     const { other, matching, needsUniqueOther, names } = this.#leaves.get(index)!
     const vector = yield* this.#evaluation.operandSteps(other)
+    // The value is null if the other side has failed, and a Float64Array if it is a scalar.
     if (vector === null || vector instanceof Float64Array) return leaf
 
     this.#budget.tick(vector.length * names.length)
@@ -82,6 +86,7 @@ export function isWorthNarrowing(series: number): boolean {
 export function narrowableSeries(leaf: Leaf, source: SeriesSource, budget: Budget): number | null {
   const { matchers, startMs, endMs, work, operations = [], aggregates } = leaf
   const tick = (work: number, mayPause: boolean): void => budget.tick(work, mayPause)
+  /** An outline tells how many series match, and whether they have only floats. */
   const outlineOf = (selector: readonly Matcher[]) =>
     source.outline?.({ matchers: selector, startMs, endMs, tick }) ?? null
 

@@ -87,6 +87,7 @@ class BothKinds implements SeriesSet {
   constructor(source: SeriesSource, query: SelectQuery, { suffix, matchers, takes }: Wanted, budget: Budget) {
     this.#source = source
     this.#budget = budget
+    // `names: null` asks for all labels of each series.
     this.#query = { ...query, matchers, names: null }
     this.#suffix = suffix
     const natives = source.select(this.#query)
@@ -134,6 +135,7 @@ class BothKinds implements SeriesSet {
   }
 
   labels(index: number): Labels {
+    // The position among the converted series; negative for a classic one.
     const made = index - this.#classic.length
     if (made < 0) return this.#classic.labels(index)
     const { labels } = this.#natives[made]!

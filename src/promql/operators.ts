@@ -102,7 +102,8 @@ export type HistogramOutcome = Readonly<{ histogram: Histogram; keep: boolean }>
 
 /**
  * An operation with a histogram on at least one side. `a` and `b` are null if that side is a float.
- * For incompatible types, there is no result and an info; for incompatible buckets, a warning.
+ * For incompatible types, there is no result and an info; for incompatible buckets, a warning. `</` and `>/` trim a
+ * histogram's buckets at the float.
  */
 export function histogramOperation(
   op: BinaryOp,

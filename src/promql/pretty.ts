@@ -12,6 +12,7 @@ const lineBytesMax = 100
 /**
  * @throws PromhiveError QUERY_LIMIT if the text would be too large.
  * @see prometheus/promql/parser/prettier.go, prettier_rules.md
+ * @param unquoted prints names with dots or non-ASCII letters without quotes.
  */
 export function prettyExpr(root: Expr, unquoted = false): string {
   const tooLong = new Set<Expr>()
@@ -19,6 +20,7 @@ export function prettyExpr(root: Expr, unquoted = false): string {
     !childrenOf(expr).some((child) => tooLong.has(child)) && utf8Length(printExpr(expr, unquoted)) <= lineBytesMax
   // Children come first, so that a long part is not printed again for each node above it
   for (const expr of nodesOf(root).reverse()) if (!fits(expr)) tooLong.add(expr)
+  // Passes texts through, and throws once the indentation of all lines together is too long.
   const counted = limitedText()
 
   /** @param level 0 if the parent has not begun a new line. */

@@ -2,6 +2,10 @@
 // a group.
 // Source: prometheus promql/engine.go. Among equal values, the same series stay as in Prometheus, because this uses the
 // same heap.
+// A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
+// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row. Metric names
+// are removed lazily: `namesPending` says that this is due, and `settleNames` does it in place. `budget.tick` counts
+// work, so that the query can be cancelled or time out.
 import { keyBytes, labelSetBytes } from '../core/base/query-memory/estimate.ts'
 import { appendAll } from '../core/base/append-all.ts'
 import { quantileOfAny } from './kernels/over-time.ts'
@@ -65,6 +69,7 @@ function groupRows(
 class RowHeap {
   readonly rows: number[] = []
   #values: Float64Array
+  /** The current step, which is the offset of its cell in each row. */
   #offset = 0
   #steps = 0
   readonly #sign: 1 | -1
@@ -142,6 +147,7 @@ export function keepExtremes(
   const groups = groupRows(input, grouping, without, budget)
   budget.reserve(input.length * steps)
   const kept = new Uint8Array(input.length * steps)
+  // With a single step, the result's rows are sorted by rank within each group.
   const order: number[] = []
   const heap = new RowHeap(values, op === 'topk' ? 1 : -1)
   let hasTie = false

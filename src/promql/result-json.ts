@@ -9,6 +9,9 @@
 //
 // Numbers, times, histograms and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go
 // and util/jsonutil.
+// A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
+// or a histogram. `budget.answerBytes` throws if the response is too large. A ready text is JSON that is encoded once
+// and then only copied.
 import { unicodeEscape } from '../core/base/escapes.ts'
 import type { Histogram } from '../core/model/histogram.ts'
 import { BucketList } from '../core/model/histogram-buckets.ts'
@@ -358,7 +361,7 @@ const buckets = new BucketList()
 
 /**
  * Writes `{"count":"3","sum":"6","buckets":[[0,"1","2","3"]]}`: each bucket has its kind, lower bound, upper bound and
- * count. Empty buckets are omitted.
+ * count. Empty buckets are omitted. The kind is a number that says which of the bounds the bucket includes.
  */
 function writeHistogram(histogram: Histogram, out: JsonBytes): void {
   out.ascii('{"count":')

@@ -39,6 +39,7 @@ export type QueryStats = Readonly<{
 
 export type QueryResult = Readonly<{ value: QueryValue; annotations: Annotations; stats: QueryStats }>
 
+/** For a histogram, `value` is its sum. */
 export type VectorSample = Readonly<{ labels: Labels; timeMs: number; value: number; histogram: Histogram | null }>
 
 /** The samples of an instant query as objects, for rules and templates. A scalar is one sample without labels. */

@@ -1,4 +1,6 @@
 // Binary operators between a vector and a scalar.
+// A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
+// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row.
 import type { BinaryContext } from './matching.ts'
 import { changesMetric, histogramOperation, isComparison, scalarOperation } from './operators.ts'
 import {
@@ -15,7 +17,10 @@ import {
   type Vector,
 } from './vector.ts'
 
-/** Writes the result for the row at `from` to the row at `to`, which may be the same one. Returns its histograms. */
+/**
+ * Writes the result for the row at `from` to the row at `to`, which may be the same one. Returns its histograms. `own`
+ * has the histograms of the input row, or is null.
+ */
 type ScalarRowOperation = (
   input: Vector,
   from: number,
@@ -36,6 +41,7 @@ export function scalarVectorOperation(
   const operate = scalarRowOperation(scalar, scalarSide === 'left', context)
   const dropsNames = changesMetric(op) || returnBool
   const out = startVector(steps, vector.length, budget)
+  // Metric names are removed lazily. With delayed name removal, `pushRow` marks each row instead.
   out.namesPending = vector.namesPending || (dropsNames && !delayed)
   out.distinctWithoutNames = vector.distinctWithoutNames
   for (let i = 0; i < vector.length; i++) {
@@ -58,6 +64,7 @@ export function scalarRowOperation(
   { op, returnBool, span, annotations }: Pick<BinaryContext, 'op' | 'returnBool' | 'span' | 'annotations'>,
 ): ScalarRowOperation {
   const filters = isComparison(op) && !returnBool
+  // These operators trim histograms. They have no result for floats, so `float` is then only a placeholder.
   const trims = op === '</' || op === '>/'
   const float = trims ? () => 0 : scalarOperation(op)
   return (input, from, own, out, to) => {

@@ -1,6 +1,9 @@
 // Operators and functions of whole vectors in which each series of the result comes from one series of an operand. The
 // coordinator and the shards (leaf/pushdown.ts) both use this code, so an operation has the same result and the same
 // errors wherever it runs.
+// The coordinator is the worker that combines the shards' results. Metric names are removed lazily: `namesPending` says
+// that this is due, and `settleNames` does it in place. With `delayed`, `dropNames` marks the series that lose theirs
+// at the end of the query. `distinctWithoutNames` says that no two series become equal by the removal.
 import { multiply } from '../core/model/histogram-arithmetic.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { type Budget, duplicateError } from './budget.ts'

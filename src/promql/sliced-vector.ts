@@ -74,9 +74,11 @@ export function moveToSlices(
     const first = firstStepOf(grid, slices[0]!.grid)
     if (!rowHasSamples(from.presence, first, grid.steps)) continue
     const end = first + grid.steps
+    // Makes room for a row, which `pushRow` then adds.
     const base = nextRow(vector, budget)
     vector.values.set(from.values.subarray(first, end), base)
     vector.presence.set(from.presence.subarray(first, end), base)
+    // Empties the cells, so that `from` can take the next series.
     from.presence.fill(0, first, end)
     pushRow(vector, labels, histograms?.slice(first, end) ?? null)
   }

@@ -124,6 +124,7 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
  * contains them. Samples between windows are not counted. Source: prometheus util/stats MergeSamplesReadFromSubquery.
  * @param into the counts by step of the `outer` query.
  * @param read the counts by step of the subquery, `inner`.
+ * @param rangeMs the length of the outer windows; 0 counts all samples.
  */
 export function mergeSubqueryRead(
   into: Float64Array,

@@ -18,9 +18,10 @@ export const absent = 0
 export const floatSample = 1
 export const histogramSample = 2
 
-/** Memory of a value and its presence. */
+/** Memory of a value and its presence. A cell is one series at one step, and a row is the cells of one series. */
 export const cellBytes = 9
 
+/** The histograms of one series, by step. */
 export type HistogramRow = (Histogram | undefined)[]
 
 export type Vector = {
@@ -135,6 +136,7 @@ export function rowHasSamples(presence: Uint8Array, base: number, steps: number)
   return false
 }
 
+/** Whether delayed name removal has marked a row to lose its metric name at the end of the query. */
 export function dropsName(vector: Vector, row: number): boolean {
   return vector.dropNames !== null && vector.dropNames[row] === 1
 }
@@ -211,6 +213,7 @@ export function hasDuplicates(vector: Vector, budget: Budget): boolean {
   const list = new IdList()
   for (let i = 0; i < vector.length; i++) {
     list.set(vector.labels[i]!, ids)
+    // `add` numbers label sets in order, so a lower number means that this one was seen before.
     if (seen.add(list) < i) return true
   }
   return false

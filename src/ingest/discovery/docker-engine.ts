@@ -23,12 +23,13 @@ export function engineHttp({ host, http }: Host): HttpClientOptions {
 export class DockerEngine {
   readonly #base: string
   readonly #unixSocket: string | undefined
-  /** The version of the API that the engine reports, such as `1.40`. */
+  /** The version of the API that the engine reports, such as `1.40`; null until the first request has asked. */
   #version: string | null = null
 
   constructor({ host }: Host) {
     const isSocket = host.startsWith('unix://')
     this.#unixSocket = isSocket ? host.slice('unix://'.length) : undefined
+    // Over a Unix socket, the host `docker` is only a placeholder.
     this.#base = isSocket ? 'http://docker' : host.replace(/^tcp:/i, 'http:').replace(/\/+$/, '')
   }
 
@@ -38,6 +39,7 @@ export class DockerEngine {
       const { headers } = await api.request(`${this.#base}/_ping`, { unixSocket })
       this.#version = headers['api-version'] ?? '1.24'
     }
+    // The engine expects filters as `{ name: { value: true } }`.
     const wanted: Record<string, Record<string, boolean>> = {}
     for (const { name, values } of filters) for (const value of values.toSorted()) (wanted[name] ??= {})[value] = true
     const query = Object.keys(wanted).length === 0 ? '' : `?filters=${encodeURIComponent(JSON.stringify(wanted))}`

@@ -12,6 +12,7 @@ type Token = 'run' | ((char: string) => boolean)
  * @param onUnknown if given, gets such errors instead, with the path at and below which the matches are unknown.
  */
 export function glob(disk: Disk, pattern: string, onUnknown?: (path: string, thrown: unknown) => void): string[] {
+  /** Runs `find`, which reads `path`. Returns no matches if the path is absent or `onUnknown` has taken the error. */
   const attempt = (path: string, find: () => string[]): string[] => {
     try {
       return unlessAbsent(find) ?? []
@@ -37,6 +38,7 @@ function parseSegment(pattern: string): Token[] {
   const chars = Array.from(pattern)
   const tokens: Token[] = []
   let at = 0
+  /** Consumes and returns the next character, skipping a backslash that escapes it. */
   const literal = (): string => {
     if (chars[at] === '\\') at++
     const char = chars[at++]
@@ -85,6 +87,7 @@ function codeOf(char: string): number {
 function matches(tokens: readonly Token[], chars: readonly string[]): boolean {
   let token = 0
   let char = 0
+  // The index of the last `*` (-1 if there was none), and the position in the name where its match ends so far.
   let runToken = -1
   let runChar = 0
   while (char < chars.length) {

@@ -2,6 +2,9 @@
 // A reload restarts only changed sections.
 //
 //   sections of a set (a scrape job, an alertmanager entry) ─▶ providers ─▶ groups by source ─▶ at most every `updateIntervalMs` ─▶ onGroups(set, all its groups)
+//
+// A section is one entry of a list such as `dns_sd_configs`. A set is the name of whatever has such lists: a scrape job
+// or an entry of `alertmanagers`. Groups are target groups.
 import { sameValue } from '../../core/base/secret.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { labelsEqual } from '../../core/model/labels.ts'
@@ -27,8 +30,11 @@ type Provider = {
   hasResult: boolean
   /** Groups of the provider that this one replaces. They are used until this one has found groups itself. */
   inherited: readonly TargetGroup[] | null
+  /** Drops `inherited` if this provider has found nothing after one update interval. */
   inheritanceTimer: Timer | null
+  /** The sets that contain the section. */
   sets: Set<string>
+  /** Unique among the manager's providers. It makes the sources of their groups unique. */
   readonly number: number
   /** The current problems, by the part of the section that they concern, or `wholeSection`. */
   readonly troubles: Map<string, Readonly<{ reason: string; sinceMs: number }>>
@@ -55,10 +61,13 @@ export class DiscoveryManager {
   readonly #updateIntervalMs: number
   readonly #onGroups: (set: string, groups: readonly TargetGroup[]) => void
   #providers: Provider[] = []
+  /** The `number` of the next provider. */
   #numbers = 0
   #sets = new Set<string>()
+  /** The sets whose groups must be sent again. */
   readonly #dirty = new Set<string>()
   #timer: Timer | null = null
+  /** When groups were last sent, in milliseconds of the monotonic clock. */
   #lastSent = -Infinity
   #waitMs = firstWaitMs
   /** Problems of sections that could not be opened. */
@@ -94,6 +103,7 @@ export class DiscoveryManager {
     const next = new Set<Provider>()
     const byText = Map.groupBy(before, ({ text }) => text)
     const fresh: Provider[] = []
+    // The sets of each provider before this call.
     const served = new Map(before.map((provider) => [provider, provider.sets]))
     const changed = new Set<string>()
     const unopened = this.#unopened
@@ -133,6 +143,7 @@ export class DiscoveryManager {
     if (all) this.#dirty.clear()
     for (const set of sets.keys()) if (all || changed.has(set)) this.#dirty.add(set)
     this.#applying = true
+    // A new provider takes the groups of a removed one that had the same kind and one of the same sets.
     const goneBySet = Map.groupBy(
       gone.flatMap((old) => Array.from(served.get(old)!, (set) => ({ set, old }))),
       ({ set }) => set,
@@ -225,6 +236,7 @@ export class DiscoveryManager {
     }
   }
 
+  /** Stops a provider, and removes its refresh metrics unless another provider has the same labels. */
   #close(provider: Provider): void {
     provider.mechanism.stop()
     provider.inheritanceTimer?.cancel()

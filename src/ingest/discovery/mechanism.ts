@@ -11,6 +11,7 @@ import type { Watcher } from '../../core/ports/watcher.ts'
 import type { SharedWatches } from './kubernetes/shared.ts'
 import type { DiscoveryMetrics } from './metrics.ts'
 
+/** Runs one section, which is an entry of a list such as `dns_sd_configs`. */
 export interface Mechanism {
   /** Emits changed groups. A group replaces the earlier one with the same source; an empty group removes it. */
   start(emit: (groups: readonly TargetGroup[]) => void): void
@@ -30,6 +31,7 @@ export type DiscoveryPorts = Readonly<{
   userAgent: string
   /** The name of this machine. */
   hostname: string
+  /** The watches of Kubernetes objects, which all jobs share. */
   kubernetes: SharedWatches
   /** Environment variables, such as KUBERNETES_SERVICE_HOST. */
   environment: Readonly<Record<string, string | undefined>>

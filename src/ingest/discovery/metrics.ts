@@ -1,3 +1,4 @@
+// The metrics of service discovery, with Prometheus' names.
 import { kubernetesMetrics } from './kubernetes/metrics.ts'
 import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 import { addTo } from '../../core/base/multi-map.ts'
@@ -10,6 +11,7 @@ export type DiscoveryMetrics = ReturnType<typeof discoveryMetrics>
  */
 class FileTimes {
   readonly #gauge: Numbers
+  /** For each path, the sections that read it. A section is represented by any object of its own. */
   readonly #owners = new Map<string, Set<object>>()
   constructor(gauge: Numbers) {
     this.#gauge = gauge
@@ -36,6 +38,7 @@ export function discoveryMetrics(registry: MetricsRegistry) {
     [0.5, 0.9, 0.99],
     ['endpoint', 'call'],
   )
+  // Calling `labels` creates the series, so that they are exported before their first use.
   for (const call of ['services', 'service']) consulDuration.labels('catalog', call)
   return {
     discoveredTargets: registry.gauge('prometheus_sd_discovered_targets', 'Current number of discovered targets.', [

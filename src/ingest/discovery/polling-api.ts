@@ -12,6 +12,7 @@ type Polled = Readonly<{ kind: string; refreshIntervalMs: number; http: HttpClie
  * A mechanism whose targets are one group, which `find` returns. If `find` throws, the last targets are kept.
  * @param find also gets `logins`, a second client for login requests. That client uses the proxy of the section, or
  * else the proxy that the environment names.
+ * @param config the name of the scrape job or alertmanager entry, for metrics and logs.
  */
 export function pollingApi(
   options: Polled,

@@ -7,7 +7,7 @@ import { wholeSection, type DiscoveryPorts, type Mechanism } from './mechanism.t
  * A mechanism that refreshes its targets at the start and then every `intervalMs`.
  * A failed refresh is counted, and the last targets are kept.
  * Refreshes never overlap: if one takes longer than the interval, the next follows immediately.
- * `name` is the mechanism and `config` the set that contains it, as labels of the metrics.
+ * `name` is the mechanism and `config` its scrape job or alertmanager entry, as labels of the metrics.
  */
 export function refreshing(
   options: Readonly<{
@@ -24,6 +24,7 @@ export function refreshing(
   const { name, config, intervalMs } = options
   return {
     start(emit) {
+      // Calling `labels` creates the series, so that they are exported before the first refresh ends.
       metrics.refreshFailures.labels(name, config)
       metrics.refreshDuration.labels(name, config)
       metrics.refreshDurationHistogram.labels(name)
@@ -41,6 +42,7 @@ export function refreshing(
         metrics.refreshDuration.labels(name, config).observe(tookMs / 1000)
         metrics.refreshDurationHistogram.labels(name).observe(tookMs / 1000)
         timer = clock.after(Math.max(0, intervalMs - tookMs), () => void round())
+        // Shows the failure on the status pages, or clears it if it is null.
         trouble(wholeSection, failure)
         if (failure !== null) {
           metrics.refreshFailures.labels(name, config).inc()

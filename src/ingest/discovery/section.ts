@@ -1,4 +1,5 @@
 // Defines the section of a discovery mechanism in the configuration, and its conversion to the mechanism's options.
+// A section is one entry of a list such as `consul_sd_configs`.
 import {
   checkHttpClient,
   httpClientFields,
@@ -27,6 +28,7 @@ export type DiscoverySection<K extends string, O extends object> = Readonly<{
   kind: K
   /** `consul_sd_configs` */
   key: string
+  /** The schema of the list under `key`. */
   list: Schema<readonly object[]>
   /** Converts the sections of one list to options. */
   toOptions: (values: readonly object[]) => readonly Readonly<{ kind: K } & O>[]
@@ -41,6 +43,7 @@ type About<F extends Fields> = Readonly<{
   /** The server holds each request until something changes, so `refresh_interval` may be 0. */
   usesLongPolling?: true
   fields: F
+  /** Reports the problems of a parsed section. It may return a changed value, which is used instead. */
   check: (value: FieldsValue<F>, report: Report) => FieldsValue<F> | void
 }>
 
@@ -89,7 +92,9 @@ export function httpSection<K extends string, F extends Fields & ReturnType<type
   })
 }
 
-/** Like `plainOptions`, with the HTTP client's keys as `http`. */
+/**
+ * Converts a section to options with names in camel case, as `plainOptions` does, and the HTTP client's keys as `http`.
+ */
 export function optionsWithHttp<V extends HttpClientValue>(
   value: V,
 ): PlainOptions<V> & { readonly http: HttpClientOptions } {

@@ -13,6 +13,8 @@
 // After a change, the next stored sample is at least half a step newer than the previous one. A timestamp marks the
 // start of a scrape, so of two scrapes at nearly the same time the later one may have read the lower value, which would
 // look like a counter reset.
+// The active replica is the one whose samples are stored. Each series has a row of state, which is read as doubles
+// (`times`, from the index `t`) and as 32-bit integers (`words`, from `w`). The replica 0 means none.
 import { rowTime, rowTimes, rowWords, verdict, word, type PairRows, type Verdict } from './series-state.ts'
 
 /**
@@ -25,12 +27,20 @@ const lagDecay = 0.999
 /** Keeps the gap after a failure below the lookback of queries, five minutes, for intervals of up to two minutes. */
 const marginMsMax = 30_000
 
+/**
+ * Indexes into a row's doubles. `newest` is the time of the newest stored sample, and `active` and `standby` that of
+ * the newest one from each replica. After a change, samples are stored from `storesFrom` on. `lag` is how far a replica
+ * has lately been behind its partner, in milliseconds.
+ */
 const time = { ...rowTime, storesFrom: 1, lag: 4 } as const
 /** Bits of `word.flags`: the replica's newest sample is a staleness marker. */
 const activeEnded = 1
 const standbyEnded = 2
 
-/** Must be called for every sample of a replica, in the order of the log. */
+/**
+ * Must be called for every sample of a replica, in the order of the log. `isMarker` says whether the sample is a
+ * staleness marker.
+ */
 export function judgeWithoutElection(
   rows: PairRows,
   series: number,
@@ -38,6 +48,7 @@ export function judgeWithoutElection(
   timeMs: number,
   isMarker: boolean,
 ): Verdict {
+  // `enter` also registers a new replica: the first as the active one, any other as the standby.
   const isActive = rows.enter(series, replica)
   const { times, words } = rows
   const t = series * rowTimes
@@ -108,6 +119,7 @@ function change(rows: PairRows, series: number, hasEnded: boolean): void {
   const t = series * rowTimes
   const w = series * rowWords
   times[t + time.storesFrom] = times[t + time.newest]! + (hasEnded ? 1 : rows.load(series).stepMs / 2)
+  // The two bits change places with their replicas.
   const ended = words[w + word.flags]!
   words[w + word.flags] = ((ended & activeEnded) << 1) | ((ended & standbyEnded) >> 1)
   const state = rows.load(series)

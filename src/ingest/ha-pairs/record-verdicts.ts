@@ -1,5 +1,7 @@
 // Applies the choice between the servers of an HA pair (src/ingest/ha-pairs/series-rule.ts) to a record. The log has
 // the samples of both servers.
+// A publisher is the writer of a record, and a ref is the number by which it refers to a series that it has announced.
+// A replica here is a server of a pair. A verdict says whether the shard stores a sample, drops it, or checks it first.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { growTo } from '../../core/base/grow-column.ts'
 import { origin } from '../../core/model/senders/sample-origin.ts'
@@ -49,6 +51,7 @@ const sample = { series: 0, replica: 0, timeMs: 0, isElected: false, isMarker: f
 export function judgeRecord(
   batch: WriteBatch,
   { refs: known, replicas }: PublisherRefs,
+  /** The state of each series, which the verdicts update. */
   choice: PairRows,
 ): Uint8Array | null {
   if (replicas === undefined) return null
@@ -65,6 +68,7 @@ export function judgeRecord(
     sample.timeMs = timeMs
     sample.isElected = role === origin.elected || role === origin.olderElected
     sample.isMarker = isMarker
+    // The other origins are those of records from older releases, which are judged by their own rules.
     const isCurrent = role === origin.elected || role === origin.standby
     const result = isCurrent
       ? (judgeSteadySample(choice, sample) ?? judgeWithElection(choice, sample))
@@ -76,6 +80,7 @@ export function judgeRecord(
     const { ref, timeMs, histogram } = histograms[index]!
     judge(length + index, ref, timeMs, isStale(histogram.sum))
   }
+  // Each series' floats and histograms must be judged in the order of their times, but are listed separately.
   const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.ref)
   for (let i = 0; i < length; i++) {
     if (!replicas[refs[i]!]) continue

@@ -14,6 +14,8 @@
 // A late sample is one that is not newer than all stored samples. "Looked up" means that the shard checks whether its
 // stored samples already cover that time (src/storage/shards/worker/ingest/pair-gaps.ts). A verdict depends only on the
 // log, so all replicas of a shard and all readers of its log agree. A step is the scrape interval (timing.ts).
+// `replica` is the number of a server of the pair. The active server of a series is the one that sent its newest stored
+// sample. The verdict `duplicate` drops a sample, and a marker is a staleness marker.
 import { failoverMs, nextShortestMs, nextStepMs } from './timing.ts'
 import { gapSteps, storedDurationMs, verdict, type PairRows, type SeriesState, type Verdict } from './series-state.ts'
 
@@ -54,6 +56,7 @@ export function standbyWaitMs(stepMs: number): number {
 
 /** Must be called in the order of the log, for every sample of a replica that steady-samples.ts has not judged. */
 export function judgeWithElection(rows: PairRows, sample: PairSample): Verdict {
+  // Registers the server with the series, and creates the series' state if it is the first.
   rows.enter(sample.series, sample.replica)
   const state = rows.load(sample.series)
   noteShortest(state, sample)
@@ -76,6 +79,7 @@ function distanceMsOf(state: SeriesState, { replica, timeMs }: PairSample): numb
   return timeMs - (replica === state.active ? state.activeSentMs : state.standbySentMs)
 }
 
+/** Updates the shortest recent distance between two samples of one server. */
 function noteShortest(state: SeriesState, sample: PairSample): void {
   if (sample.isMarker) return
   state.shortestMs = storedDurationMs(nextShortestMs(state.shortestMs, distanceMsOf(state, sample)))
@@ -111,6 +115,7 @@ export function judgeInOrder(state: SeriesState, sample: PairSample): Verdict {
   if (sample.replica !== state.active) state.swap()
 
   const leadMs = sample.timeMs - state.newestMs
+  // The sample begins the series or follows a gap. Only the last gap is remembered, and Infinity means none.
   if (state.isAbsent || leadMs > gapSteps * state.learnedStepMs) {
     state.gapStartMs = state.isAbsent ? Infinity : state.newestMs
     state.gaplessFromMs = sample.timeMs
@@ -133,6 +138,7 @@ function continuesSeries(state: SeriesState, { replica, timeMs, isElected, isMar
     return !state.isAbsent || state.newestMs === -Infinity
   }
 
+  // `coverStepMs` is a cautious estimate of the step, and 0 while the step is unknown.
   if (isElected) return isActive || state.isAbsent || leadMs > (state.coverStepMs * spacingSteps || unknownSpacingMs)
 
   const waitMs = standbyWaitMs(state.stepMs)
@@ -164,6 +170,8 @@ export function judgeLate(state: SeriesState, sample: PairSample): Verdict {
     return verdict.inGap
   }
 
+  // With each of these verdicts, the shard stores the sample only if it fills a gap. They tell it whose sample it is,
+  // and whether a stored sample is known to be near.
   if (!sample.isElected) return verdict.lateOfPartner
   if (sample.replica === state.active) return verdict.late
   const isNear = state.gaplessFromMs - sample.timeMs <= (state.learnedStepMs || shortStepMs) * reachSteps

@@ -44,6 +44,7 @@ export const rowTime = {
 } as const
 /** Indexes into a row as 32-bit words. */
 export const word = { active: 10, standby: 11, step: 12, flags: 13, shortest: 18, longest: 19 } as const
+/** The length of a row in doubles, and in words. */
 export const rowTimes = 10
 export const rowWords = 20
 const baseBytes = 56
@@ -100,6 +101,7 @@ export class SeriesState {
     return this.learnedStepMs || unknownStepMs
   }
 
+  /** The interval for deciding whether one sample covers another: at most about the shortest distance; 0 if unknown. */
   get coverStepMs(): number {
     return coverStepMs(this.learnedStepMs, this.shortestMs)
   }
@@ -108,6 +110,7 @@ export class SeriesState {
     return this.standby !== 0
   }
 
+  /** Whether the series has ended, or has no stored sample yet. */
   get isAbsent(): boolean {
     return this.hasEnded || this.newestMs === -Infinity
   }
@@ -266,6 +269,7 @@ export class PairRows {
   /** A copy of the rows of these series; undefined if none has a replica. */
   state(members: Uint32Array): SavedPairRows | undefined {
     if (this.words.length === 0) return undefined
+    // The positions in `members` of the series that have a row.
     const series = Uint32Array.from(members.keys()).filter((i) => this.active(members[i]!) !== 0)
     const rows = new Uint8Array(series.length * baseBytes)
     const extensions = new Uint8Array(series.length * extensionBytes)

@@ -15,10 +15,12 @@ export function failoverMs(stepMs: number): number {
 
 /**
  * Updates an estimate of the scrape interval. It changes only if two distances in a row agree, and at most doubles, so
- * that a pause is not taken for the interval. `stepMs` and `previousMs` are 0 at first.
+ * that a pause is not taken for the interval. `stepMs` and `previousMs` are 0 at first. `distanceMs` is the time
+ * between the last two samples, and `previousMs` the distance before that.
  */
 export function nextStepMs(stepMs: number, previousMs: number, distanceMs: number): number {
   if (stepMs === 0) return Math.min(distanceMs, unknownStepMs)
+  // The median of the old estimate and the two distances.
   const medianMs = Math.max(Math.min(distanceMs, previousMs), Math.min(Math.max(distanceMs, previousMs), stepMs))
   return Math.min(medianMs, 2 * stepMs)
 }

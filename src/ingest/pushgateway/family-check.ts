@@ -59,6 +59,7 @@ function nativeProblem(family: PushedFamily): string | null {
   }
 }
 
+/** `rest` is the metric's protobuf message without its labels. `labels` alternates names and values, sorted by name. */
 function metricProblem({ name, type }: PushedFamily, { labels, rest }: PushedMetric): string | null {
   const { field, addedLabel } = layouts[type]
   if (!isUtf8Name(name)) return 'has an invalid name'

@@ -46,6 +46,7 @@ export function readGroupPath(parts: readonly string[], utf8Names: boolean): Gro
 export function groupInScope(labels: GroupLabels, scope: Scope, utf8Names: boolean): GroupLabels {
   const improper = scope.matchers.find(({ name }) => !isProperName(name, utf8Names))
   if (improper !== undefined) throw new PromhiveError('BAD_REQUEST', `improper label name ${quote(improper.name)}`)
+  // `assign` adds the labels that the tenant's scope requires, and returns null if the result is outside the scope.
   const assigned = scope.assign(labelsFrom(labels))
   if (assigned === null) throw new PromhiveError('FORBIDDEN', scope.refusal)
   // Unlike a label set, a group keeps empty values.

@@ -8,10 +8,12 @@ export function metricText(type: FamilyType, metric: PushedMetric): string {
   for (let i = 0; i < metric.labels.length; i += 2) {
     parts.push(`label:<name:${JSON.stringify(metric.labels[i])} value:${JSON.stringify(metric.labels[i + 1])} > `)
   }
+  /** Formats like Go's %g, but writes `inf`, `-inf` and `nan` as protobuf's text form does. */
   const number = (value: number): string =>
     Number.isFinite(value) ? formatFloatG(value) : formatFloatG(value).replace('+', '').toLowerCase()
   if (summary !== null) {
     parts.push(`summary:<sample_count:${summary.count} sample_sum:${number(summary.sum)} `)
+    // The list alternates quantiles and their values.
     const { quantiles } = summary
     for (let i = 0; i < quantiles.length; i += 2)
       parts.push(`quantile:<quantile:${number(quantiles[i]!)} value:${number(quantiles[i + 1]!)} > `)

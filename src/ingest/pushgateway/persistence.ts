@@ -303,6 +303,7 @@ function keyBytes(labels: GroupLabels): Uint8Array {
   const parts = Array.from(labels)
     .flat()
     .map((text) => utf8.encode(text))
+  // Starts at −1 because the last part has no separator. The separators are the bytes that are left at 255.
   const out = new Uint8Array(parts.reduce((sum, part) => sum + part.length + 1, -1)).fill(255)
   let at = 0
   for (const part of parts) {
@@ -336,6 +337,7 @@ function readTime(bytes: Uint8Array): number {
 export function readVersionedGroups(bytes: Uint8Array): VersionedGroup[] {
   const { groups, versions } = readGroups(bytes)
   const byKey = new Map(groups.map((group) => [groupKey(group.labels), group]))
+  // 0 stands in for the number of the node that made the change, which is unknown.
   for (const [key, group] of byKey) if (!versions.has(key)) versions.set(key, initialVersions(group, 0))
   return Array.from(versions, ([key, one]) => ({ group: byKey.get(key) ?? null, versions: one }))
 }

@@ -6,6 +6,7 @@ import { limitForTenant } from '../../core/base/memory/tenant-reserve.ts'
 import type { PushedFamily } from '../../../protocols/exposition/families.ts'
 import type { GroupLabels } from './grouping.ts'
 
+/** The memory of one group, family, series or string, apart from what grows with its content. */
 const fixedBytes = { group: 3_000, family: 900, series: 350, text: 40 }
 const bytesPerCharacter = 5
 /** The encoded values of a histogram become a line for each bucket. */
@@ -30,6 +31,7 @@ export function groupBytes(group: GroupLabels, families: readonly PushedFamily[]
   let bytes = fixedBytes.group + 3 * sharedBytes
   for (const { name, help, unit, metrics } of families) {
     bytes += fixedBytes.family + textBytes(name) + textBytes(help) + textBytes(unit)
+    // `rest` is the encoded values of a series.
     for (const { labels, rest } of metrics) {
       bytes += fixedBytes.series + name.length + sharedBytes + bytesPerValueByte * rest.length
       for (let i = 0; i < labels.length; i += 2)
@@ -66,6 +68,7 @@ export class PushMemory {
     const isWithinSlack = growth <= before * slackShare && this.#bytes + growth <= this.#bytesMax * (1 + slackShare)
     if (isWithinSlack) return true
 
+    // `limitForTenant` is the total that this owner may fill up to, which is lower if it uses much itself.
     return this.#bytes + growth <= limitForTenant(this.#bytesMax, (this.#bytesByOwner.get(owner) ?? 0) + growth)
   }
 

@@ -236,7 +236,7 @@ export class PushReplication {
 
   /**
    * Drops what differs from a member's groups, except the changes that only this node has. The next pull fetches the
-   * member's.
+   * member's. `theirs` has the member's digests by group key.
    */
   async #reconcile(theirs: ReadonlyMap<string, number>, revision: number): Promise<void> {
     const { store, peers, record, logger } = this.#deps
@@ -362,6 +362,7 @@ export class PushReplication {
     return digests
   }
 
+  /** The keys of the groups whose digests differ, or that only one side has. */
   #differing(theirs: ReadonlyMap<string, number>): string[] {
     const own = this.#digests()
     return [...new Set([...own.keys(), ...theirs.keys()])].filter((key) => own.get(key) !== theirs.get(key))

@@ -138,6 +138,7 @@ export class PushStore {
     const key = groupKey(labels)
     this.#unindex(key)
     this.#groups.delete(key)
+    // A size of 0 removes the group from the count, so it needs no owner.
     this.#memory.set(key, '', 0)
   }
 

@@ -1,6 +1,7 @@
 // Merges the states that two nodes of a hive have of a group, so that the last change wins, in whatever order they
 // learn of changes. Each family has its own version, because jobs that POST different names to one group must not
 // overwrite each other.
+// A group is the metrics that were pushed with one set of labels, and a family is all its metrics with one name.
 import type { GroupLabels } from './grouping.ts'
 import { pushFailureName, pushTimeName, type Group } from './store.ts'
 
@@ -17,7 +18,9 @@ export type GroupVersions = Readonly<{
   /** The version of the last deletion, which also removes the time of the last failed push; 0 if there was none. */
   deleted: number
 }>
+/** `group` is null if the group is deleted. */
 export type VersionedGroup = Readonly<{ group: Group | null; versions: GroupVersions }>
+/** `added` is a POST and `replaced` a PUT of the families `names`. `refused` is a push that failed. */
 export type GroupChange =
   Readonly<{ kind: 'added' | 'replaced'; names: readonly string[] }> | Readonly<{ kind: 'refused' | 'deleted' }>
 
@@ -35,6 +38,7 @@ export function writtenBy({ group, versions }: VersionedGroup, node: number, ver
   const names = versions.names.filter(
     ([, version]) => version % nodeFactor === node % nodeFactor && version >= versionMin,
   )
+  // Merging with an empty group leaves only the families and times that are in `names`.
   return mergeGroups(
     { group, versions: { ...versions, names } },
     { group: null, versions: noVersions(new Map(versions.labels)) },
@@ -84,6 +88,7 @@ export function mergeGroups(own: VersionedGroup, other: VersionedGroup): Version
   const versions = mergeVersions(own.versions, other.versions)
   if (versions.names.length === 0) return { group: null, versions }
   const ownVersions = new Map(own.versions.names)
+  // For each name, the group of the side that has its newest version.
   const winners = new Map(
     versions.names.map(([name, version]) => [name, ownVersions.get(name) === version ? own.group : other.group]),
   )

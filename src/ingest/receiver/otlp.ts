@@ -40,7 +40,10 @@ export class OtlpReceiver {
   readonly #deps: OtlpReceiverDependencies
   readonly #warnings: Numbers
   readonly #exemplarsOutOfOrder: Numbers
-  /** Outlives the decoders, so that a reload does not reset the totals. */
+  /**
+   * Outlives the decoders, so that a reload does not reset the totals. It holds the running totals that turn OTLP's
+   * delta metrics into cumulative ones.
+   */
   readonly #streams = new DeltaStreams()
   #decoder: OtlpDecoder | null = null
   #options: OtlpOptions | null = null
@@ -61,7 +64,10 @@ export class OtlpReceiver {
     )
   }
 
-  /** Never rejects. The body must not change until the promise resolves. */
+  /**
+   * Never rejects. The body must not change until the promise resolves. `scope` restricts the request to the series of
+   * a tenant; null for no restriction.
+   */
   async receive(contentType: string, body: Uint8Array, scope: Scope | null = null): Promise<OtlpOutcome> {
     if (contentType !== json && contentType !== protobuf) {
       return refused(`unsupported content type: ${contentType}, supported: [${json}, ${protobuf}]`)
@@ -79,6 +85,7 @@ export class OtlpReceiver {
     this.#lock = lock.promise
     let appending: Promise<OtlpOutcome>
     try {
+      // Throws UNAVAILABLE if the storage is behind.
       this.#deps.appender.admit?.()
       const bytes = contentType === json ? protobufOfJson(body) : body
       const decoder = this.#current()
@@ -134,6 +141,7 @@ export class OtlpReceiver {
   async #append(decoder: OtlpDecoder): Promise<OtlpOutcome> {
     const { problems, points, pointsTaken } = decoder
     let rejected = points - pointsTaken
+    // The message about the first refused sample, if that was too old or out of order.
     let lateRefusal: string | undefined
     const more = decoder.problemCount - problems.length
     try {
@@ -141,9 +149,12 @@ export class OtlpReceiver {
       // Batches of one resource may arrive in any order, so the storage often has a newer sample of target_info and
       // rejects this one.
       const infos = decoder.infos.isEmpty ? null : appender.append(decoder.infos.batch())
+      // Appends the samples, together with the zeros that were added at the start times of counters.
       const appending = decoder.zeros.append(appender, decoder.columns)
+      // Releases the handles of series that the cache does not keep. The append has copied the batch already.
       decoder.releaseLoose()
       const [result, ofInfos] = await Promise.all([appending, infos])
+      // `limited` gives the message for the sender if a series limit has refused series, otherwise ''.
       const limited = [result, ofInfos]
         .map((one) => (one === null ? '' : decoder.limited(one)))
         .find((text) => text !== '')
@@ -153,6 +164,7 @@ export class OtlpReceiver {
         if (result.isFirstErrorLate) lateRefusal = result.firstError
         // the counts are of rejected samples, of which a histogram may have many
         const { outOfOrder, duplicate, outOfBounds, tooOld, overLimit } = result
+        // A request of which anything was stored must not count as wholly rejected, which would give status 400.
         const rejectedMax = result.appended > 0 ? points - 1 : points
         rejected = Math.min(
           rejectedMax,

@@ -82,10 +82,12 @@ const nothing = { samples: 0, histograms: 0, exemplars: 0 }
 
 export class WriteReceiver {
   readonly #options: WriteReceiverOptions
+  /** Chooses between the servers of HA pairs; null if they are not recognized. */
   readonly #replicas: PairAppender | null
   readonly #appender: Appender
   readonly #v1: WriteV1Decoder
   readonly #v2: WriteV2Decoder
+  /** The buffer for decompressed messages, which requests reuse. */
   #memory = new Uint8Array(1 << 16)
   #view = new DataView(this.#memory.buffer)
   readonly #invalid: Numbers
@@ -171,7 +173,9 @@ export class WriteReceiver {
     const isV2 = message === 'io.prometheus.write.v2.Request'
     const decoder: WriteDecoder = isV2 ? this.#v2 : this.#v1
     try {
+      // Throws UNAVAILABLE if the storage is behind.
       this.#options.appender.admit?.()
+      // If the handling of replica labels was switched on or off, all cached series must be opened again.
       if (this.#replicas?.refresh() === true) this.#releaseAll()
       const { length, body: start } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
       this.#reserve(length + decodeSlackBytes)
@@ -209,11 +213,13 @@ export class WriteReceiver {
    * If a part cannot be decoded, the earlier parts are still written, as are the valid samples of any other request.
    */
   async #receiveInParts(length: number, scope: Scope | null): Promise<WriteOutcome> {
+    // This request keeps the buffer while it pauses, so other requests get a new one.
     const memory = this.#memory
     const view = this.#view
     this.#memory = new Uint8Array(1 << 16)
     this.#view = new DataView(this.#memory.buffer)
     const appends: Promise<WriteOutcome>[] = []
+    // Makes all parts visible to queries together.
     const transaction = new Transaction()
     let broken: WriteOutcome | null = null
     try {
@@ -276,6 +282,7 @@ export class WriteReceiver {
       if (samples + columns.exemplars.length > 0) {
         // one batch, which the log makes durable as a whole
         const appending = this.#appender.append({ ...columns.batch(), transaction })
+        // Releases the handles of series that the cache does not keep. The append has copied the batch already.
         this.#v1.releaseLoose()
         const result = await appending
         if (refusal === '' && result.isFirstErrorLate) lateRefusal = result.firstError
@@ -293,6 +300,7 @@ export class WriteReceiver {
     const { columns, zeros, problems, withoutMetadata } = this.#v2
     const more = this.#v2.problemCount - problems.length
     let lateRefusal: string | undefined
+    // The zeros that were added at start times are in the columns too, but the sender has not sent them.
     const written = {
       samples: columns.length - zeros.between,
       histograms: columns.histograms.length - zeros.histogramsBetween,

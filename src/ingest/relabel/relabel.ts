@@ -256,6 +256,7 @@ function remember<T>(compute: (text: string) => T): (text: string) => T {
   return (text) => {
     const before = known.get(text)
     if (before !== undefined) return before
+    // Stores the result in `known`, within a memory limit that the thread's caches share, and returns it.
     return threadCaches.results.keep(known, text, compute(text), resultBytes + text.length)
   }
 }

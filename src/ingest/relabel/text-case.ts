@@ -5,6 +5,7 @@
 export function toLowerText(text: string): string {
   if (ascii.test(text)) return text.toLowerCase()
   let out = ''
+  // U+0130 is İ, which JavaScript lowers to an i and a combining dot.
   for (const letter of text) out += letter === '\u0130' ? 'i' : single(letter, letter.toLowerCase())
   return out
 }
@@ -18,6 +19,7 @@ export function toUpperText(text: string): string {
 
 const ascii = /^[\x00-\x7f]*$/
 
+/** Returns `changed` if it is one code point, and otherwise the unchanged letter. */
 function single(letter: string, changed: string): string {
   return changed.length === letter.length || Array.from(changed).length === 1 ? changed : letter
 }

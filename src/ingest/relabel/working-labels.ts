@@ -9,6 +9,7 @@ import type { Labels } from '../../core/model/labels.ts'
  */
 export class WorkingLabels {
   #base: Labels = []
+  /** The labels that were set, oldest first. `#values` has their values at the same indexes. */
   readonly #names: string[] = []
   readonly #values: string[] = []
   readonly #deleted: string[] = []
@@ -56,6 +57,7 @@ export class WorkingLabels {
   /** The present labels. Returns the base itself if nothing has changed. */
   result(): Labels {
     if (this.#names.length === 0 && this.#deleted.length === 0) return this.#base
+    // The indexes into `#names`, sorted by name. The loop merges these labels with the sorted base.
     const added =
       this.#names.length > 1
         ? this.#names.map((_, i) => i).sort((a, b) => compareText(this.#names[a]!, this.#names[b]!))

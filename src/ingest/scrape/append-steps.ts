@@ -16,6 +16,7 @@ export function* appendSteps(appender: Appender, whole: SampleBatch, appends: Pr
     return
   }
   const { handles, values, times, startTimes = null, exemplars, length, ...common } = whole
+  // The parts become visible to queries together, once `leave` has been called and all have been appended.
   const transaction = new Transaction()
   try {
     for (let from = 0; from < length; from += partLength) {

@@ -8,12 +8,16 @@ import { isStale, isStaleAt, staleHigh, staleLow } from '../../core/model/stalen
 
 export class BatchBuilder {
   length = 0
+  /** The series of each sample, as the number that the appender has given it. */
   handles = new Uint32Array(firstCapacity)
   values: Float64Array = new Float64Array(firstCapacity)
+  /** The memory of `values` as two words each. Staleness markers are NaNs, whose exact bits a number may lose. */
   bits: Uint32Array = new Uint32Array(this.values.buffer)
+  /** The time of the scrape. */
   timeMs = 0
   /** The time of each sample; null while all have the time of the scrape. */
   times: Float64Array | null = null
+  /** The memory of `times`, kept for reuse while that is null. */
   #timesKept: Float64Array = new Float64Array(0)
   /** The start time of each sample, 0 if it has none; null while no sample has one. */
   #startTimes: Float64Array | null = null
@@ -59,6 +63,7 @@ export class BatchBuilder {
     if (this.times !== null) this.times[i] = this.timeMs
   }
 
+  /** Like `push`, for a sample with a timestamp of its own. */
   pushAt(handle: SeriesHandle, value: number, timeMs: number): void {
     if (this.length === this.handles.length) this.reserve(1)
     if (this.times === null) {

@@ -21,7 +21,10 @@ const keptBytesMax = 16 << 20
 const roundScrapes = 256
 const lastingBytesMax = 1 << 20
 
-/** Memory for comparing the lines of a response with those of the previous one. */
+/**
+ * Memory for comparing the lines of a response with those of the previous one. A layout has an entry for each line of a
+ * response: its text up to the value, and its series.
+ */
 export class LayoutScratch {
   /** Seed for hashes of lines. Targets do not know it, so they cannot cause collisions on purpose. */
   readonly hashSeed: number
@@ -35,6 +38,7 @@ export class LayoutScratch {
   fresh = new PrefixIndex()
   /** By entry of `before`: 1 if the current response has it too. */
   seen = new Uint8Array(1024)
+  /** Receives parsed values that are not needed, such as those of dropped series. */
   readonly number = new Float64Array(1)
   readonly readers: Readonly<Record<Dialect, LineReader>> = {
     text: lineReaderFor('text'),
@@ -44,6 +48,7 @@ export class LayoutScratch {
     this.hashSeed = hashSeed
   }
 
+  /** Frees the memory if the two layouts have grown beyond `bytesMax`. */
   trim(bytesMax: number): void {
     if (this.before.bytes.length + this.after.bytes.length <= Math.min(bytesMax, threadCaches.spareBytesMax)) return
     for (const { bytes, starts, handles } of [this.before, this.after])

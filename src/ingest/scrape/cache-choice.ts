@@ -1,4 +1,6 @@
 // Which SeriesCache reads a target's responses, and when it has to be replaced.
+// A cache remembers a target's series between scrapes. `layout` compares each line with the previous response. `keyed`
+// looks each series up by a fingerprint, and so do `protobuf` and `openmetrics2`.
 import type { ExpositionFormat } from '../../../protocols/exposition/formats.ts'
 import { schemaOfFactor } from './histogram-limits.ts'
 import { DescribedSeries } from './described-series.ts'
@@ -100,6 +102,7 @@ export function newCache(
   )
 }
 
+/** Whether a feature needs the start times of counters from the response. */
 function readsStarts({ createdTimestampZeroIngestion, startTimes }: ScrapeFeatures): boolean {
   return createdTimestampZeroIngestion || startTimes
 }

@@ -24,7 +24,7 @@ export type ScrapeDependencies = Readonly<{
   buffers: BufferPool
   /** Memory for responses. It is released when the response has been parsed. */
   bodies: BodyMemory
-  /** Default: no limit. */
+  /** Limits the memory of large responses. Default: no limit. */
   memory?: ScrapeMemory
   userAgent: string
 }>
@@ -32,6 +32,7 @@ export type ScrapeDependencies = Readonly<{
 /** What all targets of a job share. */
 export type JobDependencies = Readonly<{
   options: ScrapeOptions
+  /** Compiled `relabel_configs`. */
   relabeling: Relabeling
   /** Compiled `metric_relabel_configs`. */
   sampleRelabeling: Relabeling

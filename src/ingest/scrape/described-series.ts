@@ -17,6 +17,7 @@ export class DescribedSeries {
   readonly #relabel: MetadataRelabeling
   /** --enable-feature=type-and-unit-labels */
   readonly #isLabelled: boolean
+  /** The family whose metadata was read last; '' before the first. */
   #family = ''
   #metadata: Metadata = unknown
 
@@ -47,12 +48,14 @@ export class DescribedSeries {
   /** What is to be stored, or null if the series is dropped. Throws the errors of SampleLabels. */
   of(exposed: Labels): Readonly<{ labels: Labels; metadata: FamilyMetadata }> | null {
     const name = metricName(exposed)
+    // `merged` adds the target's labels.
     const relabelled = this.#relabel(this.#labels.merged(exposed), this.#metadataOf(name))
     if (relabelled === null || relabelled.labels.length === 0) return null
     const { type, unit } = relabelled.metadata
     const typeAndUnit = this.#isLabelled
       ? mergePairs([metricTypeLabel, type === 'unknown' ? '' : type, metricUnitLabel, unit])
       : []
+    // `checked` validates the labels, and returns null if the series is too large.
     const labels = this.#labels.checked(
       typeAndUnit.length === 0 ? relabelled.labels : overrideLabels(relabelled.labels, typeAndUnit),
     )

@@ -6,6 +6,7 @@ import { exponentialSchemaMax, exponentialSchemaMin } from '../../core/model/his
 
 /** The finest schema whose buckets grow by at least this factor. 0 or any factor below 1: no limit. */
 export function schemaOfFactor(factor: number): number {
+  // 1.00271 is about the factor of schema 8, the finest. The buckets of schema s grow by 2^(2^−s).
   const wanted = factor <= 1 ? 1.00271 : factor
   const schema = Math.floor(-Math.log2(Math.log2(wanted)))
   return Math.min(exponentialSchemaMax, Math.max(exponentialSchemaMin, schema)) + 0 // no −0

@@ -2,6 +2,8 @@
 // series have their labels decoded. It is used for protobuf, for the conversion of classic histograms, and for feature
 // flags that need more than one line at a time (start times, type and unit labels). LayoutScrape reads the plain text
 // formats faster.
+// Each known series is a row in `#series`. A synthesis gives a start time to a counter that has none, and counts from
+// its first sample.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { exemplarFits, type Appender, type SeriesHandle } from '../../core/model/appender.ts'
@@ -53,9 +55,11 @@ export type KeyedRules = Readonly<{
 const stepLength = 256
 
 const flag = {
+  /** Metric relabelling has dropped the series, or it is too large. It has no handle. */
   dropped: 1,
   /** Its last sample had the time of the scrape, so the series gets a staleness marker when it ends. */
   tracked: 2,
+  /** Its last sample was a native histogram, so its staleness marker must be one too. */
   histogram: 4,
   /** The current response has the series. */
   seen: 8,
@@ -64,9 +68,13 @@ const flag = {
 } as const
 const lastingFlags = flag.dropped | flag.tracked | flag.histogram
 
-/** The additional state of a series for start times and for the relabelling of metadata. */
+/**
+ * The additional state of a series for start times and for the relabelling of metadata. `startTimeMs` is the start time
+ * in the last successful scrape, or 0 for none.
+ */
 type Extra = {
   startTimeMs: number
+  /** The start time in the current scrape. */
   startTimeMsNow: number
   /** Null if the target gives a start time, or if the series has none. */
   synthesis: StartSynthesis | null
@@ -74,6 +82,7 @@ type Extra = {
 }
 const noHashes: Uint32Array = new Uint32Array(0)
 
+/** `round` is the number of the last scrape that had the family. */
 type Family = { type: MetricType; help: string; unit: string; round: number }
 
 /** Metadata is kept for this many scrapes after its family has disappeared. */
@@ -106,6 +115,7 @@ export class KeyedScrape implements SeriesCache {
   readonly #families = new Map<string, Family>()
   /** The current family. */
   readonly #lastType = { name: '', type: 'unknown' as MetricType }
+  /** The number of the current scrape. */
   #round = 0
   /** False while all series already have their staleness marker, as after a failed scrape. */
   #live = false
@@ -113,6 +123,7 @@ export class KeyedScrape implements SeriesCache {
   #vanished: SeriesHandle[] = []
   /** The number of samples of the current scrape that count for the sample limit. */
   #taken = 0
+  /** The number of series for which this scrape has memory. */
   #seriesMax = Infinity
   /** Histograms in `#taken` that have too many buckets. As in Prometheus, they do not count for the sample limit. */
   #overBucketLimit = 0
@@ -183,6 +194,7 @@ export class KeyedScrape implements SeriesCache {
     this.#series.retain((row) => (flags[row]! & flag.seen) !== 0)
   }
 
+  /** Makes the state of a successful scrape the lasting one, and ends the series that are no longer tracked. */
   #commit(batch: BatchBuilder): void {
     const { flags, extras, length } = this.#series
     for (let row = 0; row < length; row++) {
@@ -274,6 +286,7 @@ export class KeyedScrape implements SeriesCache {
       this.#described?.extend(cursor.fingerprint, cursor.labels())
       let row = series.find(cursor.fingerprint)
       if (row < 0) row = this.#open(cursor, counts)
+      // A new series beyond the sample limit has no row. The scrape will fail, so its sample is only counted.
       if (row >= 0) this.#take(cursor, row, batch, latestMs, counts)
       else {
         counts.kept++
@@ -316,6 +329,7 @@ export class KeyedScrape implements SeriesCache {
     flags[row] = before | flag.seen
     if ((before & flag.dropped) !== 0) return
     counts.kept++
+    // Whether the sample has a timestamp of its own.
     const own = rules.honorTimestamps && cursor.timeMs !== null
     if ((before & flag.seen) !== 0 && !own) return void counts.duplicates++
     const synthesis = rules.synthesizesStarts ? this.#synthesisOf(cursor, extras[row]!) : null

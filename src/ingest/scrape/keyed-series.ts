@@ -7,13 +7,16 @@ import type { Fingerprint } from '../../../protocols/exposition/fingerprint.ts'
 export class KeyedSeries<Extra> {
   length = 0
   handles = new Uint32Array(firstCapacity)
+  /** Bits whose meaning the caller defines. */
   flags = new Uint8Array(firstCapacity)
   /** State that only some features need. Either empty, or with an entry for each row. */
   readonly extras: Extra[] = []
+  /** The two halves of each row's fingerprint. */
   #highs = new Int32Array(firstCapacity)
   #lows = new Int32Array(firstCapacity)
   /** Rows plus one, with linear probing; 0: empty. */
   #table = new Uint32Array(firstCapacity * 2)
+  /** The row after the last one found. */
   #next = 0
 
   /** Half of the row's fingerprint. */
@@ -85,6 +88,7 @@ export class KeyedSeries<Extra> {
     this.#index()
   }
 
+  /** Rebuilds the hash table from the rows. */
   #index(): void {
     this.#table.fill(0)
     for (let row = 0; row < this.length; row++) this.#table[this.#slotOf(this.#highs[row]!, this.#lows[row]!)] = row + 1

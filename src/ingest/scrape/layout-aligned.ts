@@ -1,5 +1,7 @@
 // The hot path of scraping: reads lines that equal those of the previous response (its layout, see layout.ts) except
 // for the value. Nothing is allocated or hashed for them.
+// The layout has an entry for each line, with its prefix: the text up to the value. Entry `k` shares its first
+// `shared[k]` bytes with the line before, and the rest is in `suffixes`, up to `ends[k]`. The byte 10 is a line feed.
 import { readSimpleNumber } from '../../../protocols/exposition/numbers.ts'
 import type { BatchBuilder } from './batch.ts'
 import { flag, type Layout } from './layout.ts'
@@ -13,6 +15,7 @@ import { endsPrefix, SPACE, type LayoutScan } from './layout-scan.ts'
 export const aligned = { whole: 0, more: 1, changed: 2 } as const
 /** Lines in one step, which takes a millisecond or two. */
 const alignedLines = 1 << 15
+/** The flags of an ordinary stored series. `tracked` means that it gets a staleness marker when it ends. */
 const plainSample = flag.sample | flag.tracked
 
 /**
@@ -33,6 +36,8 @@ export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilde
   let dropped = 0
   let quick = batch.times === null // false once a sample has its own time, because the batch then has another column
   let n = batch.length
+  // `position` and `before` are the offsets of this line and the one before in the response, and `from` is the offset
+  // of the entry's suffix.
   let position = at.line
   let before = at.lineBefore
   let from = at.suffix
@@ -50,6 +55,7 @@ export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilde
     )
       break
     if (f === plainSample) {
+      // Writes the number to `values[n]`. The end is negative if the number needs the full parser.
       const numberEnd = bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, values, n) : -1
       if (numberEnd >= 0 && bytes[numberEnd] === 10 && quick) {
         handles[n++] = known[k]!
@@ -86,6 +92,7 @@ export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilde
     reader.start = position
     if (!endsPrefix(bytes, prefixEnd) || !reader.readTail(prefixEnd)) break
     if ((f & flag.sample) !== 0) {
+      // Whether the sample has a timestamp of its own.
       const own = honorTimestamps && reader.hasTime
       if (((f & flag.tracked) !== 0) !== scan.isTracked(reader, own)) break
       batch.length = n

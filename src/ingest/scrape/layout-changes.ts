@@ -1,6 +1,10 @@
 // Reads a response from the first line that differs from the previous response (its layout, see layout.ts). Each line
 // is first looked for among the next few entries of the old layout, and then in an index of all entries. New series get
 // their labels and a handle, and series that are missing from the response get staleness markers.
+// An entry is one line's prefix (its text up to the value), flags and series handle. `before` and `after` are the old
+// and the new layout. `own` says whether a sample has its own timestamp, and a tracked series gets a staleness marker
+// when it ends. Lines without a stored series have the handle 0. The work yields after each step, so that the thread
+// can do other work.
 import type { Steps } from '../../core/base/steps.ts'
 import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import { hashRange } from '../../core/model/label-bytes.ts'
@@ -20,7 +24,9 @@ import { endsPrefix, type LayoutScan } from './layout-scan.ts'
 export type KnownSeries = Readonly<{
   layout: Layout
   dialect: Dialect
+  /** False if all series already have their staleness marker, as after a failed scrape. */
   isLive: boolean
+  /** Sorted hashes of the series that failed scrapes have already counted as added. */
   counted: Uint32Array
   labels: SampleLabels
   appender: Appender
@@ -58,6 +64,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
   seen.fill(0, first, old.count)
   const reader = scratch.readers[scan.dialect]
   const { honorTimestamps } = scan.rules
+  // `type` is that of the last # TYPE line among the first `typeScanned` entries of the new layout.
   let typeScanned = 0
   let type: MetricType = 'unknown'
   let runStart = 0
@@ -77,6 +84,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
       const more = readUnchanged(scan, known, batch)
       k = at.entry
       position = at.line
+      // With `left` at 1, the next iteration yields.
       if (more) {
         left = 1
         continue
@@ -153,6 +161,8 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
     for (; typeScanned < after.count; typeScanned++) {
       if ((after.flags[typeScanned]! & flag.type) !== 0) type = typeOf(after, typeScanned)
     }
+    // The labels are made directly as bytes if possible, and otherwise as strings. If both are null, the series is
+    // dropped.
     const direct = known.labels.bytesOf(reader, view, type)
     const labels = direct === null ? known.labels.of(readLabels(reader, type, null)) : null
     scratch.fresh.add(hash, after.count)
@@ -258,7 +268,10 @@ function trackRepeatedSeries({ scratch: { after } }: LayoutScan): void {
   }
 }
 
-/** Looks for an entry with this prefix among the next ones that have not been found in this body yet. */
+/**
+ * Looks for an entry with this prefix among the next ones that have not been found in this body yet. The entry must
+ * have one of the flags `wanted`. Returns −1 if there is none.
+ */
 function findAhead(
   scan: LayoutScan,
   before: FlatLayout,

@@ -1,5 +1,6 @@
 // Reads metadata from the layout of a target's response, which keeps # HELP, # TYPE and # UNIT lines as they were
 // written.
+// A layout has an entry for each line. Entry `k` of a FlatLayout is the bytes from `starts[k]` to `starts[k + 1]`.
 import type { Steps } from '../../core/base/steps.ts'
 import type { MetricType } from '../../core/model/metadata.ts'
 import { readFamily } from '../../../protocols/exposition/entries.ts'
@@ -12,6 +13,7 @@ import type { FamilyMetadata, MetadataSize } from './series-cache.ts'
 /** The type in a # TYPE entry: its last word, in ASCII. */
 export function typeOf(layout: FlatLayout, k: number): MetricType {
   let word = ''
+  // Reads backwards from before the line feed, up to a space (32) or a tab (9).
   for (let i = layout.starts[k + 1]! - 2; i > 0 && word.length < 16; i--) {
     const c = layout.bytes[i]!
     if (c === 32 || c === 9) break
@@ -71,6 +73,7 @@ export function* measureMetadata(layout: FlatLayout, dialect: Dialect): Steps<Me
   let bytes = 0
   let family = ''
   for (let k = 0; k < layout.count; k++) {
+    // Lets the thread do other work every 8,192 entries. Lines under 8 bytes are too short to be metadata.
     if ((k & 0x1fff) === 0x1fff) yield
     if ((layout.flags[k]! & flag.text) === 0 || layout.starts[k + 1]! - layout.starts[k]! < 8) continue
     const line = layout.bytes.subarray(layout.starts[k], layout.starts[k + 1])

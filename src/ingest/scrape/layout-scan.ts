@@ -34,11 +34,17 @@ export class LayoutScan {
   readonly vanished: SeriesHandle[] = []
   /** The entry of the new layout that follows the last opened series. Later new lines are beyond the sample limit. */
   openedEnd = 0
+  /** Lines with samples. */
   scraped = 0
+  /** Those that metric relabelling has not dropped. */
   kept = 0
+  /** New series. */
   added = 0
+  /** Samples that count for the sample limit. */
   taken = 0
+  /** Lines that repeat a series without a timestamp of their own. */
   duplicates = 0
+  /** Samples that are too far in the future, which is after `#latestMs`. */
   outOfBounds = 0
   readonly #latestMs: number
 
@@ -46,6 +52,7 @@ export class LayoutScan {
     this.dialect = dialect
     this.rules = rules
     this.scratch = scratch
+    // `terminated` adds a missing last line feed. Only the text format reads that as part of the response.
     this.bytes = terminated(body)
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.byteLength)
     this.end = dialect === 'text' ? this.bytes.length : body.length
@@ -67,11 +74,13 @@ export class LayoutScan {
     return !own || (this.rules.trackTimestampsStaleness && reader.time <= this.#latestMs)
   }
 
+  /** Like `push`, and counts the sample for the sample limit. */
   take(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {
     this.taken++
     this.push(batch, handle, reader, own)
   }
 
+  /** Adds the sample and the exemplar that the reader has just read. `own`: the sample has its own timestamp. */
   push(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {
     if (own && reader.time > this.#latestMs) {
       this.outOfBounds++
@@ -98,5 +107,6 @@ export class LayoutScan {
  * That is the case if white space follows, or if the last character is a closing brace.
  */
 export function endsPrefix(bytes: Uint8Array, at: number): boolean {
+  // 9 is a tab, and 125 is `}`.
   return bytes[at] === SPACE || bytes[at] === 9 || bytes[at - 1] === 125
 }

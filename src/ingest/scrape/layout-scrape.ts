@@ -5,6 +5,7 @@
 //
 // Nothing outside changes until the whole response has proved valid.
 // A failed scrape releases the series that it opened, and leaves the layout as it was.
+// A layout has an entry for each line of a response: its text up to the value, and the handle of its series.
 import type { Steps } from '../../core/base/steps.ts'
 import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import type { Dialect } from '../../../protocols/exposition/line-reader.ts'
@@ -52,6 +53,7 @@ export class LayoutScrape implements SeriesCache {
    * again.
    */
   #counted = noHashes
+  /** The handles of ended series, until `releaseVanished` releases them. */
   #vanished: SeriesHandle[] = []
 
   constructor(labels: SampleLabels, appender: Appender, rules: LayoutRules) {
@@ -89,6 +91,7 @@ export class LayoutScrape implements SeriesCache {
       this.#failedMetadata = null
     } catch (thrown) {
       if (isChanged) this.#failedMetadata = { bytes: metadataLines(scratch.after), dialect }
+      // Remembers the new series that this failed scrape has opened and counted.
       if (scan.added > 0) this.#counted = mergeHashes(this.#counted, scratch.fresh.hashesBefore(scan.openedEnd))
       throw thrown
     } finally {
@@ -102,6 +105,7 @@ export class LayoutScrape implements SeriesCache {
       counts.added = scan.added
       counts.duplicates = scan.duplicates
       counts.outOfBounds = scan.outOfBounds
+      // The shared reader must not keep the response's memory alive.
       scratch.readers[dialect].open(noBytes, 0)
     }
   }
@@ -150,6 +154,7 @@ export class LayoutScrape implements SeriesCache {
 
   metadata(): readonly FamilyMetadata[] {
     const families = readMetadata(this.#layout, this.#layoutDialect, this.#failedMetadata)
+    // `names` renames families as metric relabelling has renamed their series. It is null without rules.
     return this.#labels.names?.apply(families) ?? families
   }
 

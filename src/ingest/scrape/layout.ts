@@ -86,6 +86,7 @@ export class Layout {
     const isKept = (k: number): boolean => (this.flags[k]! & flag.sample) === 0 || !isRemoved(this.handles[k]!)
     const prefix = new Uint8Array(this.prefixBytesMax)
     const suffixes = new ByteWriter(firstCapacity)
+    // The indexes of the kept entries. Mapping `ends` only serves to get a Uint32Array of the right length.
     const kept = this.ends.map((_, k) => k).filter(isKept)
     const shared = new Uint16Array(kept.length)
     const ends = new Uint32Array(kept.length)
@@ -194,6 +195,7 @@ export class FlatLayout {
     this.count += to - from
   }
 
+  /** Replaces the content by the entries of a front-coded layout. */
   *expand(layout: Layout): Steps {
     this.clear()
     this.reserve(layout.count, 0)

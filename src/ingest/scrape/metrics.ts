@@ -2,6 +2,7 @@
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
 
 const quantiles = [0.01, 0.05, 0.5, 0.9, 0.99]
+/** The bucket bounds of the histograms of interval and sync lengths, in seconds. */
 const lengths = [0.01, 0.1, 1, 10]
 
 type Observer = Readonly<{ observe: (value: number) => void }>

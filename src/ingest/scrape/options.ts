@@ -92,7 +92,8 @@ export type ScrapeFeatures = Readonly<{
   exemplarStorage: boolean
   /**
    * How far the time of a scrape may be from its slot, so that samples get the time of the slot; also limited to a
-   * hundredth of the interval. Infinity: samples always get the time of the slot.
+   * hundredth of the interval. Infinity: samples always get the time of the slot. The slot is the time for which the
+   * scrape is scheduled.
    */
   timestampToleranceMs: number
 }>

@@ -19,6 +19,7 @@ export class ReportSeries {
   readonly #appender: Appender
   /** Handles in the order of `names` and `extraNames`. The first scrape that needs them opens them. */
   #handles: SeriesHandle[] = []
+  /** Whether the series have had samples since their last staleness markers. */
   #isLive = false
 
   constructor(appender: Appender) {
@@ -45,7 +46,9 @@ export class ReportSeries {
     batch.push(body!, bodyBytes)
   }
 
+  /** Opens those of these series that are not open yet. `from` is the index in `#handles` of the first of them. */
   #open(wanted: readonly string[], from: number, target: Target): void {
+    // `true` exempts the series from series limits.
     for (let i = this.#handles.length - from; i < wanted.length; i++)
       this.#handles.push(this.#appender.open(reportLabels(wanted[i]!, target.labels), true))
   }

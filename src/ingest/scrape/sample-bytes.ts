@@ -3,6 +3,8 @@
 // and labels that the target has too.
 //
 //   http_requests_total{code="200",method="get"} + instance="a:1", job="x"  ─▶  __name__ code instance job method, lengths before them
+//
+// Canonical label bytes are the storage's encoding of labels: sorted names and values, each preceded by its length.
 import { limits } from '../../core/base/limits.ts'
 import { labelBytes } from '../../core/model/label-bytes.ts'
 import type { Labels } from '../../core/model/labels.ts'
@@ -54,6 +56,8 @@ export class SampleBytes {
     const names = this.#names
     const pairs = this.#pairs
     out.length = 0
+    // Merges the exposed labels with the target's, of which `t` is the next. `labels` has four offsets for each exposed
+    // label: the start and end of its name and of its value. `own` is true for the metric name.
     let t = 0
     for (let k = 0; k <= labelCount; k++) {
       const i = scratch.order[k]!
@@ -153,6 +157,7 @@ function putBound(bytes: Uint8Array, from: number, to: number, type: MetricType)
   const text = latin1Text(bytes, from, to)
   let bound = scratch.bounds.get(text)
   if (bound === undefined) {
+    // Only printable ASCII without a backslash is handled here.
     if (/[^\x20-\x5b\x5d-\x7e]/.test(text)) return false
     bound = viewOf(utf8Bytes(normalBound(type, type === 'histogram' ? 'le' : 'quantile', text)))
     if (scratch.bounds.size >= boundsMax) scratch.bounds.clear()

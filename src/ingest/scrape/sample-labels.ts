@@ -159,12 +159,14 @@ function failed(message: string): PromhiveError {
   return new PromhiveError('SCRAPE', message)
 }
 
+/** Shortens a text for an error message. */
 function cut(text: string): string {
   return text.length <= 50 ? text : Array.from(text).slice(0, 50).join('')
 }
 
 /** Size of the canonical label bytes (src/core/model/label-bytes.ts). Exact only if it is near the limit. */
 function storedBytes(labels: Labels): number {
+  // An upper bound first: UTF-8 takes at most three bytes for each character, and so does a text's length.
   let most = 0
   for (const part of labels) most += part.length * 3 + 3
   if (most <= limits.labelBytesPerSeriesMax) return most

@@ -12,13 +12,16 @@ import type { BodyBuffer } from '../../core/ports/body-buffer.ts'
 
 export const sampleLimitError = 'sample limit exceeded'
 
+/** Responses up to this size are never watched. */
 const unwatchedBytes = 1 << 20
 /** The memory for reading a response: for each of its bytes and lines, and for each series that KeyedScrape opens. */
 const cost = { byte: 2.5, line: 100, keyedSeries: 500 } as const
 /** The memory that a target and the appender keep for a refused series. */
 const refusedSeriesBytes = 60
+/** The number of lines that are examined to name the source of too many series in the error message. */
 const sampleLength = 32
 const lineFeed = 10
+/** `#`, which begins a comment. */
 const hash = 35
 
 export class ScrapeMemory {
@@ -48,6 +51,8 @@ export class ScrapeMemory {
   get bytesMax(): number {
     const { scrapeBytes, headBytes, queryBytes } = this.#budget
     if (headBytes === Infinity) return Infinity
+    // The limit while the head uses `usedBytes`: the share of scrapes, plus what they may borrow, which is at least
+    // that share again.
     const besides = (usedBytes: number): number => scrapeBytes + Math.max(scrapeBytes, (headBytes - usedBytes) / 2)
     const spareBytes = this.#freeBytes() + this.watchedBytes - queryBytes / 2
     return Math.max(besides(this.#headBytes()), Math.min(besides(0), spareBytes))
@@ -58,6 +63,7 @@ export class ScrapeMemory {
     return this.#budget.scrapeBytes / 4
   }
 
+  /** Whether the series that a limit has refused take so much memory that targets should forget them. */
   get remembersTooMany(): boolean {
     return this.refusedSeries * refusedSeriesBytes > this.#budget.scrapeBytes / 4
   }
@@ -75,7 +81,9 @@ export class BodyWatch {
   readonly #memory: ScrapeMemory
   readonly #body: BodyBuffer
   readonly #options: WatchOptions
+  /** This response's share of `ScrapeMemory.watchedBytes`; 0 while it is not watched. */
   #heldBytes = 0
+  /** The offset up to which lines have been counted. */
   #countedUntil = 0
   #lineStart = 0
   /** Lines with samples so far. They are only counted once the response is watched. */
@@ -93,7 +101,10 @@ export class BodyWatch {
     return this.#heldBytes > 0
   }
 
-  /** The number of series that KeyedScrape may read. */
+  /**
+   * The number of series that KeyedScrape may read. That is the reader for protobuf and other special cases, which
+   * needs more memory for a series.
+   */
   get keyedSeriesMax(): number {
     return this.isWatched ? (this.#memory.bytesMax - this.#heldBytes) / cost.keyedSeries : Infinity
   }

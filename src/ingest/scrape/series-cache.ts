@@ -6,6 +6,7 @@ import type { ExpositionFormat } from '../../../protocols/exposition/formats.ts'
 import type { BatchBuilder } from './batch.ts'
 import type { ScrapeBuffers } from './buffers.ts'
 
+/** A handle is the number that the appender has given a series. `Steps` is a generator that yields during long work. */
 export interface SeriesCache {
   /**
    * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError

@@ -4,6 +4,8 @@
 // order of its labels, or if relabelling merges several lines. A marker would then conflict with the sample of the same
 // scrape. If that sample has an older timestamp of its own, the marker would even hide it, and the next samples would
 // be out of order.
+// A handle is the number that the appender returns when a series is opened. Opening equal labels twice gives two
+// handles.
 import { ByteWriter } from '../../core/base/bytes.ts'
 import { growTo } from '../../core/base/grow-column.ts'
 import type { Steps } from '../../core/base/steps.ts'
@@ -60,6 +62,7 @@ export class SeriesIdentities {
    * @param tracksTimestamps whether a sample with its own timestamp continues a series too.
    */
   *dropContinued(batch: BatchBuilder, tracksTimestamps: boolean): Steps {
+    // `hasEnded` says whether the batch has any staleness marker.
     if (!batch.hasEnded) return
     const { length, handles, bits, times, histograms } = batch
     const entries = length + histograms.length
@@ -70,6 +73,7 @@ export class SeriesIdentities {
     if (markers === entries) return
     const ended = new Uint32Array(2 ** Math.ceil(Math.log2(markers * 2 + 256)))
     const isContinued = new Uint8Array(ended.length)
+    // The first pass enters the series with markers into the hash table `ended`. The second flags those with a sample.
     for (const wantsMarkers of [true, false]) {
       for (let i = 0; i < entries; i++) {
         if (i % stepLength === stepLength - 1) yield

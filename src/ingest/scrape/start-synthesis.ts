@@ -11,7 +11,9 @@ import type { MetricType } from '../../core/model/metadata.ts'
 export class StartSynthesis {
   /** 0 before the first sample. */
   startTimeMs = 0
+  /** The previous value as it was scraped, to detect resets. */
   #last = 0
+  /** What is subtracted from each value: the first one, or 0 after a reset. */
   #origin = 0
   #lastHistogram: Histogram | null = null
   #originHistogram: Histogram | null = null
@@ -50,6 +52,7 @@ export class StartSynthesis {
   }
 }
 
+/** For each cumulative type, the suffixes that its series add to the name of the family. */
 const parts: Readonly<Partial<Record<MetricType, RegExp>>> = {
   counter: /_total$/,
   histogram: /_(?:bucket|sum|count)$/,

@@ -49,7 +49,10 @@ export function isOfFamily(name: string, family: string): boolean {
   return name.startsWith(family) && suffixes.includes(name.slice(family.length))
 }
 
-/** The family name that belongs to a stored name, if the exposed name was `family` with `suffix`. */
+/**
+ * The family name that belongs to a stored name, if the exposed name was `family` with `suffix`. For example, if
+ * `a_sum` of the family `a` is stored as `b_sum`, its family is `b`.
+ */
 export function familyOf(stored: string, family: string, suffix: string): string {
   if (stored === family + suffix) return family
   return suffix !== '' && stored.endsWith(suffix) ? stored.slice(0, -suffix.length) : stored

@@ -16,10 +16,18 @@ const replacedSeriesMin = 1_000
 
 export class TargetLimits {
   readonly #memory: ScrapeMemory
+  /**
+   * The size of the last watched response whose series were all stored. A response is watched while it arrives if it is
+   * unusually large, so that it can be aborted.
+   */
   #provenBytes = 0
+  /** The number of series that a limit has refused, and that the target still remembers. */
   #refusedSeries = 0
+  /** The number of scrapes in a row that have replaced the target's series. */
   #replacingScrapes = 0
+  /** The time at which the refused series are tried again; Infinity if no retry is planned. */
   #retryMs = Infinity
+  /** The wait before the retry after that, which grows while series are refused. */
   #waitMs = firstRetryMs
   /** Why series of the last scrape were refused; '' if none were. */
   refusal = ''
@@ -28,6 +36,7 @@ export class TargetLimits {
     this.#memory = memory
   }
 
+  /** Makes the buffer reject a response that clearly exceeds `sampleLimit` (0: none) or the available memory. */
   watch(body: BodyBuffer, sampleLimit: number): BodyWatch {
     const watch = new BodyWatch(this.#memory, body, { provenBytes: this.#provenBytes, sampleLimit })
     body.accepts = watch.accepts

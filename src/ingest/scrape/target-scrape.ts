@@ -6,6 +6,8 @@
 //
 // Nearly every scrape does this in one go.
 // A scrape with so many new series that it takes longer than a time slice lets the thread do other work in between.
+// A slot is the time for which a scrape is scheduled. The cache remembers the target's series between scrapes, and the
+// report series are `up` and the `scrape_…` series.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { limits } from '../../core/base/limits.ts'
@@ -30,7 +32,10 @@ import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 import { TargetLimits } from './target-limits.ts'
 import type { Target } from './target.ts'
 
-/** The result of a request: a response or an error. */
+/**
+ * The result of a request: a response or an error. `startMs` is on the monotonic clock. `bodyBytes` is −1 for a body
+ * over its limit.
+ */
 type Fetched = Readonly<{
   slotMs: number
   startMs: number
@@ -44,6 +49,7 @@ export type TargetHealth = 'up' | 'down' | 'unknown'
 export type ScrapeOutcome = Readonly<{ ok: boolean; durationMs: number; error: string }>
 
 const overtakenError = 'the response came after the next scrape was due, and another node may have done that one'
+/** After this many dropped scrapes in a row, the next slot is skipped. */
 const overtakenScrapesMax = 2
 
 export class TargetScrape {
@@ -53,6 +59,7 @@ export class TargetScrape {
   #headers: Readonly<Record<string, string>>
   #cache: SeriesCache
   #cacheKind: CacheKind = 'layout'
+  /** The settings that `#cache` was made for, as text. */
   #cacheRules: string
   /** Caches that were replaced. Their series end with the next scrape, unless that has them too. */
   #retiring: SeriesCache[] = []
@@ -64,6 +71,7 @@ export class TargetScrape {
   /** If set, every scrape fails with this text, and sends no request. */
   #forcedError: string | null = null
   #released = false
+  /** Whether `end` is appending staleness markers. */
   #isEnding = false
   /** The rest of a scrape that takes more than one time slice, from its body to the append. */
   #slow: Steps<string> | null = null
@@ -86,6 +94,7 @@ export class TargetScrape {
   lastScrapeMs = 0
   lastDurationMs = 0
   lastSamples = 0
+  /** When the last scrape began, on the monotonic clock; −1 before the first. */
   #lastStartMs = -1
   /** How many scrapes in a row were dropped, because another node may have overtaken them. */
   #overtakenScrapes = 0
@@ -158,6 +167,8 @@ export class TargetScrape {
     this.#forgetRefused()
     const into = bodies.buffer()
     const { sampleLimit, metricRelabelRules } = this.#job.options
+    // The watch aborts a response that is clearly too large. It counts lines, so it gets no sample limit (0) if lines
+    // may be dropped or merged.
     const watch = this.#limits.watch(
       into,
       metricRelabelRules.length > 0 || this.#target.convertClassicHistogramsToNhcb ? 0 : sampleLimit,
@@ -240,6 +251,7 @@ export class TargetScrape {
     this.#limits.forget()
   }
 
+  /** The timestamp for samples: that of the slot, unless the scrape begins further from it than the tolerance. */
   #sampleTime(slotMs: number): number {
     const { clock, features } = this.#deps
     if (features.timestampToleranceMs === Infinity) return slotMs
@@ -249,6 +261,7 @@ export class TargetScrape {
       : nowMs
   }
 
+  /** Continues a scrape in time slices, after other slow scrapes. Returns null if the target is released meanwhile. */
   async #storeSlowly(steps: Steps<string>): Promise<Readonly<{ value: string }> | null> {
     const { buffers, clock } = this.#deps
     this.#slow = steps
@@ -302,6 +315,7 @@ export class TargetScrape {
   release(): void {
     if (this.#released) return
     this.#released = true
+    // Ends the paused generator, whose `finally` blocks release the series that it has opened.
     this.#slow?.return('')
     for (const cache of [this.#cache, ...this.#retiring]) cache.release()
     this.#retiring = []
@@ -420,6 +434,7 @@ export class TargetScrape {
     }
   }
 
+  /** Appends only the staleness markers of the batch. */
   *#appendMarkers(buffers: ScrapeBuffers): Steps {
     const { batch, starts } = buffers
     if (!batch.hasEnded) return
@@ -429,6 +444,7 @@ export class TargetScrape {
     yield* this.#append(buffers, 0)
   }
 
+  /** @param watchedBytes the size of a successfully read response that was large enough to be watched; otherwise 0. */
   *#append({ batch, starts }: ScrapeBuffers, watchedBytes: number): Steps {
     const { appender } = this.#deps
     const { logger } = this.#job

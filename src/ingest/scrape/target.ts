@@ -191,6 +191,7 @@ export function targetUrl(labels: Labels, params: Readonly<Record<string, readon
 
 function escapePath(text: string): string {
   if (/^[\w/.-]*$/.test(text)) return text
+  // Unlike JavaScript, Go escapes `!'()*` in a path, and leaves `$&+,/:;=@` unescaped.
   return encodeURIComponent(text.toWellFormed())
     .replace(/[!'()*]/g, percent)
     .replace(/%(24|26|2B|2C|2F|3A|3B|3D|40)/g, decodeURIComponent)

@@ -37,6 +37,7 @@ export function declaredTypesOf(declarations: readonly Declaration[], characters
     }
   }
 
+  // Whether the name's suffix suggests the declared kind. Such entries are sorted to the end, which is cut off.
   const fitsName = ([metric, kind]: DeclaredTypes[number]): boolean =>
     /_(total|count|sum)$/.test(metric) === (kind === 'counter')
   entries.sort((a, b) => Number(fitsName(a)) - Number(fitsName(b)))
@@ -48,6 +49,7 @@ export function declaredTypesOf(declarations: readonly Declaration[], characters
   return entries
 }
 
+/** The kind that all declarations agree on; null if they disagree or do not say. */
 function commonKind(declarations: readonly Declaration[]): DeclaredKind | null {
   const kind = kindOf(declarations[0]!.type)
   return declarations.every(({ type }) => kindOf(type) === kind) ? kind : null

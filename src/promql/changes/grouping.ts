@@ -1,5 +1,7 @@
 // Groups similar changes, so that 64 CPUs or the series of a replaced pod take one row. Changes are similar if they
 // have the same job and metric, and go in the same direction.
+// A change is a series that "what changed" reports. Its `presence` says whether it began, ended or continued, `before`
+// and `during` are its average levels, and `replaced` is set if it has replaced another series.
 import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
 import type { Change } from './ranking.ts'
 

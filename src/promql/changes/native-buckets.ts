@@ -4,6 +4,7 @@ import { BucketList } from '../../core/model/histogram-buckets.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
 
 const boundsMax = 16
+/** Reused for all histograms. `fill` lists a histogram's buckets in it, with their bounds and counts. */
 const buckets = new BucketList()
 
 /**

@@ -4,6 +4,7 @@
 //
 // The sum, the count and the buckets of a histogram may be on different shards, and their ratios can change while none
 // of them stands out. So they are kept unless they are constant, and ranking.ts joins them.
+// The range is the time that the user asks about, and the baseline is the time before it.
 import { growTo } from '../../core/base/grow-column.ts'
 import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 import type { Steps } from '../../core/base/steps.ts'
@@ -102,6 +103,7 @@ class Profiler {
     keepFinite(samples)
     if (presence === null || samples.length === 0) return
 
+    // The number of samples in the baseline.
     const baselineLength = firstAfter(samples.times, 0, samples.length, this.#comparison.startMs)
     if (presence !== 'continued' || (baselineLength >= baselineLevelsMin && baselineLength < samples.length))
       this.profiles.compared++
@@ -196,6 +198,7 @@ class Profiler {
     for (let k = 0; k < levels.length; k++) levels[k]! /= seconds[k]!
   }
 
+  /** Adds the current `#levels` to the result as a profile. */
   #keep(labels: Labels, measure: Measure, presence: Presence): void {
     const { profiles } = this
     const { steps } = this.#comparison

@@ -1,5 +1,8 @@
 // The part of "what changed" that combines the results of all shards. It joins the parts of each histogram or summary
 // (a family), scores each profile, and sorts the changes. A profile has a series' level at each step (profiles.ts).
+// The steps cover a baseline, and then the range that the user asks about. A profile's measure says what its levels
+// are, and its presence whether the series began, ended or continued. Functions named `…Steps` yield to let other work
+// run.
 import { keyBytes } from '../../core/base/query-memory/estimate.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import {
@@ -70,6 +73,7 @@ export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, 
     yield* add(change)
   }
 
+  /** Whether a series is left out because the change of its histogram or summary stands for it. */
   const isCoveredByFamily = (labels: Labels): boolean => {
     // Only nodes before 0.10 send a bucket as a series of its own. Leave it out
     if (hasFiniteBound(labels)) return true
@@ -82,6 +86,7 @@ export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, 
       if (!isCoveredByFamily(profile.labels)) yield* add(changeOf(profile, quantity, comparison))
   }
 
+  // These series may count rare events, so they are listed with the lowest score that is reported.
   for (const profile of events.values())
     if (!isCoveredByFamily(profile.labels)) yield* add({ ...changeOf(profile, 'value', comparison), score: scoreMin })
 

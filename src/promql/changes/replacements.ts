@@ -9,6 +9,7 @@ const identityLabels = ['__name__', 'job', 'instance', 'namespace', 'pod']
 
 /** Merges each such pair of changes into one. Both the argument and the result have the highest score first. */
 export function withReplacements(changes: readonly Change[]): Change[] {
+  // Only series with the value 1, as info metrics have. `before` is null for a series that began within the range.
   const candidates = changes.filter(
     ({ presence, quantity, before, during }) =>
       presence !== 'continued' && quantity === 'value' && (before ?? during) === 1,

@@ -2,6 +2,7 @@
 // declared: for series that have ended, many that arrive by remote write, and untyped counters such as `node_vmstat_*`.
 //
 // All functions take samples without staleness markers and other values that are not finite.
+// The first `baselineLength` samples are the baseline: the time before the range whose changes are sought.
 import type { SampleColumns } from '../../core/model/samples.ts'
 
 /** Without a counter's name, a series must have risen this often in the baseline to be taken for a counter. */

@@ -1,5 +1,7 @@
 // Finds a rise of the share of a histogram's observations that are above one of its bounds. If 3 % of the requests
 // become slow, the 99th percentile can double while the mean hardly moves.
+// A tail is that share above one bound. Arrays have an entry for each step: first those of the baseline, and then those
+// of the range that is compared with it.
 import type { Comparison } from './comparison.ts'
 import { averageOf, scoreOf } from './score.ts'
 

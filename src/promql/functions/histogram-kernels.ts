@@ -22,6 +22,7 @@ export const bucketsMax = 1024
  */
 const indexes = new Int32Array(bucketsMax)
 const places = new Int32Array(bucketsMax)
+/** Scratch memory for the bucket counts of a difference. */
 const counts = new Float64Array(bucketsMax)
 const kahan = new Compensated()
 
@@ -109,6 +110,7 @@ export function addInPlace(sum: HistogramSum, other: Histogram): boolean {
   if (!contains(sum.value, other)) return false
   const value: MutableHistogram = sum.value
   const rest: MutableHistogram = sum.compensation
+  // `collision` means that the two counter reset hints contradict each other.
   const hint = combinedReset(value.counterReset, other.counterReset)
   value.counterReset = hint === collision ? counterReset.unknown : hint
   value.isFloat = true

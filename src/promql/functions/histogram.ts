@@ -1,6 +1,9 @@
 // histogram_quantile, histogram_quantiles and histogram_fraction, for vectors with classic buckets, native histograms,
 // or both. The buckets of each classic histogram are found once, and then only their counts are collected at each step.
 // Source: prometheus promql/functions.go.
+// A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
+// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row. A `span` is a
+// position in the query, for annotations.
 import { keyBytes, labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 import { labelsKey, labelValue, metricName, withLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import { openMetricsFloat, parseGoFloat } from '../../core/model/number-text.ts'
@@ -39,6 +42,7 @@ class HistogramArgument {
   readonly twin = new Map<number, Classic>()
   readonly input: Vector
   constructor(input: Vector, span: Span, annotations: Annotations, { delayed, budget }: FunctionContext) {
+    // Completes a pending removal of metric names, so that the labels can be compared.
     this.input = settleNames(input)
     const groups = new Map<string, { labels: Labels; rows: number[]; bounds: number[] }>()
     const { steps } = input
@@ -67,6 +71,7 @@ class HistogramArgument {
     }
     const byKey = new Map<string, Classic>()
     for (const [key, { labels, rows, bounds }] of groups) {
+      // `|| 0` handles two infinite bounds, whose difference is NaN.
       const order = rows.map((_, i) => i).sort((a, b) => bounds[a]! - bounds[b]! || 0)
       const sorted = { labels, rows: order.map((i) => rows[i]!), bounds: order.map((i) => bounds[i]!) }
       this.classic.push(sorted)
@@ -160,6 +165,7 @@ function evaluate(
     const name = delayed ? metricName(labels) : ''
     const same = twin.get(row)
     for (const { labels: label, labelsVary, native: evaluateNative } of evaluations) {
+      // The row in the result; −1 until the first value is written.
       let target = -1
       for (let k = 0; k < steps; k++) {
         if (presence[row * steps + k] !== histogramSample) continue

@@ -3,6 +3,8 @@
 //
 // A signature is an info series' name with its identifying labels. In the vector of info series, each value is the time
 // of the sample in seconds, so that the newest series wins if several have the same signature.
+// A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
+// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row.
 import {
   keyPart,
   labelsKey,
@@ -38,6 +40,7 @@ const identifying = ['instance', 'job'] as const
  * @throws PROMQL_EXECUTION if two info series contradict each other.
  */
 export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[], context: FunctionContext): Vector {
+  // Completes a pending removal of metric names.
   settleNames(base)
   const names = matchers.filter((m) => m.name === '__name__')
   const data = compileMatchers(matchers.filter((m) => m.name !== '__name__'))
@@ -45,6 +48,7 @@ export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[]
   const isInfo = base.labels.map((labels) => ignored.every((m) => m.matches(metricName(labels))))
   const wanted = new InfoSeries(info, base, isInfo)
   const dataNames = new Set(data.map((m) => m.name))
+  // If a matcher needs a label to exist, series without a matching info series are dropped.
   const required = data.some((m) => !m.matches(''))
   const { steps } = base
   const { budget } = context
@@ -53,6 +57,8 @@ export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[]
   const rows = new Map<string, number>()
   for (let i = 0; i < base.length; i++) {
     const labels = base.labels[i]!
+    // The result's labels and the info series at the previous step, and the row of those labels; −1 if it must be
+    // looked up.
     let labelsBefore: Labels | null = null
     let sourcesBefore = ''
     let row = -1

@@ -1,4 +1,9 @@
 // Functions of instant vectors and scalars. They work on columns, cell by cell. Source: prometheus promql/functions.go.
+// A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
+// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row. Metric names
+// are removed lazily: `namesPending` says that this is due, and `settleNames` does it in place. `distinctWithoutNames`
+// says that no two series become equal by it. `budget.tick` counts work, so that the query can be cancelled or time
+// out.
 import { threadCaches } from '../../core/base/memory/thread-caches.ts'
 import { compareLabels, compareText, isUtf8Name, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
@@ -135,7 +140,10 @@ export function goMin(a: number, b: number): number {
 
 export const clamped = (value: number, min: number, max: number): number => goMax(min, goMin(max, value))
 
-/** clamp: no result at steps at which the maximum is below the minimum. */
+/**
+ * clamp: no result at steps at which the maximum is below the minimum. `min` and `max` have the bound at each step, or
+ * are null for no bound.
+ */
 export function clamp(
   input: Vector,
   min: Float64Array | null,
@@ -303,6 +311,7 @@ export function labelReplace(
       const match = regex.match(value)
       result = match === null ? null : regex.expand(replacement!, match)
       context.budget.reserve(result?.length ?? 0)
+      // Stores the result in `known`, within a memory limit that the thread's caches share.
       threadCaches.results.keep(known, value, result, result?.length)
     }
     const replaced = result === null ? own : withLabel(own, dst!, result)
@@ -310,6 +319,7 @@ export function labelReplace(
     labels.push(replaced)
     // Two series can become equal only if a label is overwritten, so duplicates are searched only then
     mayBeEqual ||= labelValue(own, dst!) !== ''
+    // A name that was set explicitly is no longer removed at the end of the query.
     if (result !== null && dst === '__name__' && drops !== null) drops[i] = 0
   }
   const out: Vector = { ...input, labels, dropNames: drops, distinctWithoutNames: false }

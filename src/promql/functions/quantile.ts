@@ -7,6 +7,7 @@ import { Compensated } from '../../core/model/compensated.ts'
 import type { Annotations } from '../annotations.ts'
 import type { Span } from '../ast.ts'
 
+/** The smallest positive float with full precision. */
 const smallestNormal = 2.2250738585072014e-308
 
 /** Whether two numbers differ by less than their sum times epsilon. Source: prometheus util/almost. */
@@ -119,6 +120,8 @@ export class ClassicBuckets {
     const all = counts[length - 1]!
     if (all === 0 || lower !== lower || upper !== upper) return NaN
     if (lower >= upper) return 0
+    // A rank is a number of observations: `rank` is that below the current bucket, and `lowerRank` and `upperRank` are
+    // those below the two values, once they are found.
     let rank = 0
     let lowerRank: number | null = null
     let upperRank: number | null = null
@@ -143,9 +146,13 @@ export class ClassicBuckets {
   }
 }
 
+/** Reused for all histograms. `fill` lists a histogram's buckets in it, ascending, with their bounds and counts. */
 const buckets = new BucketList()
 
-/** The φ-quantile of a native histogram. Interpolates exponential buckets on a logarithmic scale, others linearly. */
+/**
+ * The φ-quantile of a native histogram. Interpolates exponential buckets on a logarithmic scale, others linearly.
+ * `name` and `span` are the metric's name and the position in the query, for annotations.
+ */
 export function nativeQuantile(
   phi: number,
   histogram: Histogram,

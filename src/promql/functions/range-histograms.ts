@@ -119,6 +119,7 @@ function rawGrowth(
   let previous = histograms[a]!
   if (isCounter && (previous.counterReset === counterReset.gauge || last.counterReset === counterReset.gauge))
     annotations.notCounter(name, span)
+  /** Whether the start time of sample `i` shows a counter reset since the sample before it. */
   const anew = (i: number): boolean =>
     starts !== null && startedAnew(starts[i - 1]!, times[i - 1]!, starts[i]!, times[i]!)
   // If the counter was reset right after the first sample, the buckets of that sample do not matter
@@ -176,7 +177,7 @@ function noted(
   return combined.result
 }
 
-/** irate or idelta between two histograms. */
+/** irate or idelta between two histograms. `beforeStart` and `lastStart` are their start times; 0 if unknown. */
 export function histogramInstantGrowth(
   before: Histogram,
   beforeMs: number,
@@ -294,6 +295,8 @@ export function extendedHistogramGrowth(
 ): Histogram | null {
   const { times, histograms } = series
   const { annotations, name, span } = noting
+  // `first` becomes the last sample at or before the start, if there is one. If smoothed, `last` becomes the first
+  // sample at or after the end. `left` and `right` are then the values at the two bounds.
   let last = b - 1
   let first = a
   while (first < last && times[first]! <= startMs) first++
@@ -351,6 +354,7 @@ export function extendedHistogramGrowth(
       i++
     }
     if (i <= last) {
+      // The value before each reset, which is added back.
       const lost: Histogram[] = []
       for (; i < last; i++) {
         if (detectReset(histograms[i]!, previous)) lost.push(previous)

@@ -1,4 +1,7 @@
 // Range functions that follow the samples of a window in time order, where floats and histograms may alternate.
+// A window is the samples that one step `k` reads. Its floats are those from `lo[k]` to before `hi[k]` in the frame,
+// and a float result goes to `out[base + k]`. A start time of 0 is unknown, and `startedAnew` tells whether start times
+// show a counter reset.
 import { startedAnew } from '../kernels/counter.ts'
 import { firstAfter, type WindowFrame } from '../kernels/window.ts'
 import type { Histogram } from '../../core/model/histogram.ts'

@@ -1,4 +1,6 @@
 // Separates the floats of a series from its histograms and staleness markers, so that kernels get plain numbers.
+// Kernels are the loops that compute range functions. `bits` is the memory of `values` as 32-bit words, and `weights`
+// has the number of samples behind each downsampled point.
 import type { SampleColumns } from '../../core/model/samples.ts'
 import { isStaleAt } from '../../core/model/staleness.ts'
 import type { HistogramSeries } from './range-histograms.ts'
@@ -34,6 +36,7 @@ export function removeStale(columns: SampleColumns): number {
 export function splitHistograms(columns: SampleColumns): HistogramSeries {
   const { times, values, bits, startTimes, histograms, weights } = columns
   const own = histograms!
+  // Takes the array from memory that is reused for each series, if the columns have such memory.
   const allocate = (): Float64Array => columns.reusedBuckets?.take(columns.length) ?? new Float64Array(columns.length)
   const out: HistogramSeries = { times: allocate(), histograms: [], starts: null, length: 0 }
   const starts = startTimes === null ? null : allocate()

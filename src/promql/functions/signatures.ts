@@ -50,6 +50,7 @@ const t = 'string'
 
 type Row = Readonly<{ argTypes: readonly ValueType[]; returnType: ValueType; traits: Traits }>
 
+/** One line of the table: the types of the arguments, that of the result, and further properties. */
 function of(argTypes: readonly ValueType[], returnType: ValueType, traits: Traits = {}): Row {
   return { argTypes, returnType, traits }
 }

@@ -1,5 +1,6 @@
 // The series of a target have samples at the same times, and a selector often returns them one after the other, such as
 // the buckets of a histogram. A range function then keeps the bounds of its windows from one series to the next.
+// A window is the samples that one step reads.
 
 /** For fewer steps, finding the windows is as fast as comparing the times. */
 const stepsMin = 4
@@ -18,6 +19,7 @@ let owners = 0
 /** Remembers the times of the series for which the current windows were found. */
 export class WindowSharing {
   readonly #id = ++owners
+  /** The most samples of a series whose times are remembered; −1 turns sharing off. */
   readonly #lengthMax: number
   /** The number of remembered times; null if the current windows must not be used again. */
   #length: number | null = null

@@ -66,6 +66,7 @@ export function extremeOverTime(
   extreme: 'min' | 'max',
   result: 'value' | 'time',
 ): void {
+  // A minimum is found as the maximum of the negated values.
   const sign = extreme === 'max' ? 1 : -1
   const asTime = result === 'time'
   const { times, values, lo, hi, out, present, base, indexes: queue } = frame

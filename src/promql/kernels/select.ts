@@ -32,6 +32,7 @@ export function selectNth(numbers: Float64Array, from: number, to: number, nth: 
     else if (nth >= i) left = i
     else return
   }
+  // An insertion sort finishes the few numbers that are left.
   for (let i = left + 1; i <= right; i++) {
     const number = numbers[i]!
     let j = i
@@ -40,6 +41,7 @@ export function selectNth(numbers: Float64Array, from: number, to: number, nth: 
   }
 }
 
+/** The median of three numbers. */
 function middleOf(a: number, b: number, c: number): number {
   return a < b ? (b < c ? b : a < c ? c : a) : a < c ? a : b < c ? c : b
 }

@@ -3,6 +3,7 @@
 //
 // A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples [a, b). Each `rest…`
 // is the compensation of a Kahan–Neumaier sum: the rounding error so far.
+// `a` is lo[k], and `b` is hi[k]. The result goes to out[base + k], and present[base + k] = 1 says that there is one.
 import type { WindowFrame } from './window.ts'
 
 /**
@@ -125,6 +126,7 @@ export function integralOverTime(frame: WindowFrame, from: number, to: number): 
       let height = rule === 0 ? before : value
       if (rule === 2) {
         height = before + value
+        // `lost` is the rounding error of that addition.
         let lost = Math.abs(before) >= Math.abs(value) ? before - height + value : value - height + before
         if (Math.abs(height) === Infinity && Math.abs(before) !== Infinity && Math.abs(value) !== Infinity) {
           // Large numbers are halved before they are added, so that the mean does not overflow

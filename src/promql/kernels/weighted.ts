@@ -1,5 +1,7 @@
 // Sums over windows of points that each stand for many samples, as in downsampled blocks, which have means of five
 // minutes or an hour.
+// The window of step k has the points from `lo[k]` to before `hi[k]`. Its result goes to `out[base + k]`, and
+// `present[base + k] = 1` says that there is one.
 import type { WindowFrame } from './window.ts'
 
 export type WeightedResult = 'sum' | 'mean' | 'count'

@@ -88,6 +88,7 @@ export function windowBounds(
 ): void {
   let a = 0
   let b = 0
+  // How far each bound has moved in the last step, which is the guess for the next.
   let strideOfA = 0
   let strideOfB = 0
   for (let k = 0; k < steps; k++) {

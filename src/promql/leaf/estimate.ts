@@ -40,12 +40,13 @@ export function probesOf(set: SeriesSet, length: number): SeriesSet {
   }
 }
 
-/** Returns null for few series. */
+/** The expected number of rows and their memory; null for few series. */
 export function* estimateSteps(set: SeriesSet, run: ProbeRunner): Steps<LeafEstimate | null> {
   if (set.length < seriesMin) return null
 
   const length = Math.min(probesMax, set.length >> 4)
   const result = yield* run(probesOf(set, length))
+  // `sparsity` is set if the leaf has stopped early, because the probes' rows are mostly empty.
   if (result.sparsity !== undefined) return { rows: 0, bytes: 0, sparsity: result.sparsity }
 
   const hits = (result.raw ?? result.vector!).length
@@ -53,6 +54,7 @@ export function* estimateSteps(set: SeriesSet, run: ProbeRunner): Steps<LeafEsti
 
   const memory = new LiveMemory()
   const { vector } = result
+  // Measures only the filled rows, and not the vector's spare room.
   memory.addLeaf({ ...result, vector: vector && { ...vector, values: vector.values.subarray(0, hits * vector.steps) } })
 
   // A margin, because a vector that turns out too small has to be copied

@@ -33,12 +33,16 @@ export type CellCounts = Readonly<{ all: number; used: number }>
 export type LeafResult = {
   /** The series; null unless the leaf is asked for them. */
   vector: Vector | null
-  /** For each aggregation of the leaf, a partial result of sum, avg, … or the series that topk and bottomk keep. */
+  /** For each aggregation of the leaf, its partial result; null for topk and bottomk. */
   parts: (PartialAggregate | null)[]
+  /** For each aggregation, the series that topk or bottomk keeps; null for the others. */
   kept: (Vector | null)[]
   /** The samples themselves, if the leaf is a range selector without a function. */
   raw: RawSeries[] | null
-  /** In place of `raw` if the leaf has a `comparison`: an entry for each source. */
+  /**
+   * In place of `raw` if the leaf has a `comparison`: an entry for each source. A profile is the level of a series at
+   * each step, for "what changed".
+   */
   profiles?: readonly Profiles[]
   annotations: readonly Annotation[]
   stats: LeafStats
@@ -46,7 +50,10 @@ export type LeafResult = {
   sparsity?: number
   /** Set if the leaf was run only to estimate its size (survey.ts). Nodes before 0.7 omit it. */
   cells?: CellCounts
-  /** Set if the leaf has `checksNarrowing`, and the shard's series allow that (../narrowing.ts). */
+  /**
+   * Set if the leaf has `checksNarrowing`, and the shard's series allow that (../narrowing.ts). To narrow is to
+   * restrict a selector to the series that a join can match.
+   */
   isNarrowable?: boolean
   /** For each step, how far the samples cover its window (windows.ts). */
   coverage?: Uint8Array

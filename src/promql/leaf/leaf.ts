@@ -418,6 +418,7 @@ class LeafRows {
     // Prometheus
     let points = 0
     const { presence } = vector
+    // `floatSample` is 1 and `histogramSample` is 2, so this counts only the floats.
     for (let i = base; i < base + steps; i++) points += presence[i]! & floatSample
     if (row !== null) for (const histogram of row) if (histogram !== undefined) points += histogramSize(histogram)
     this.#budget.take(points)

@@ -1,5 +1,8 @@
 // Merges the results that several sources, such as shards, have returned for one leaf: a selector with the work that is
 // done for each of its series. Series and groups are put in their order of creation, which is Prometheus' order.
+// A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
+// or a histogram. For each aggregation, a result has either a partial result in `parts`, or the series of topk or
+// bottomk in `kept`.
 import { appendAll } from '../../core/base/append-all.ts'
 import { Accumulator, Grouping, type PartialAggregate } from '../aggregation.ts'
 import { Annotations } from '../annotations.ts'
@@ -52,6 +55,7 @@ export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], bud
     const parts = results.map((result) => result.parts[i]!)
     const groups = mergedGroups(grouping, parts)
     let first = 0
+    // Each part gets its own section of `groups`, and `first` advances to the next.
     for (const part of parts) accumulator.merge(part, groups.subarray(first, (first += part.labels.length)))
     merged.parts.push(accumulator.part())
     merged.kept.push(null)
@@ -60,6 +64,7 @@ export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], bud
   return merged
 }
 
+/** Joins the rows of several vectors, sorted by the creation of their series if that is known. */
 function concatenate(steps: number, vectors: readonly Vector[], budget: Budget): Vector {
   const filled = vectors.filter(({ length }) => length > 0)
   const rows = filled.reduce((sum, { length }) => sum + length, 0)
@@ -80,6 +85,7 @@ function concatenate(steps: number, vectors: readonly Vector[], budget: Budget):
     }
     return out
   }
+  // For each index in `order`: the vector that has the row, and the row's number in it.
   const owners = joined(filled.map((vector) => new Array<Vector>(vector.length).fill(vector)))
   const sourceRows = joined(filled.map(({ labels }) => labels.map((_, row) => row)))
   order.forEach((one, i) => {

@@ -1,4 +1,7 @@
 // Combines results of a leaf that have the same series but different steps, as those of the storage and of a bucket do.
+// A leaf is the part of a query that reads one selector. A vector has a row for each series, with a cell for each step,
+// and `presence` says whether a cell is empty, a float or a histogram. `kept` has the vectors of topk and bottomk, and
+// `parts` the partial results of other aggregations.
 import { labelsKey } from '../../core/model/labels.ts'
 import { absent, rowHasSamples, type Vector } from '../vector.ts'
 import type { LeafResult } from './leaf.ts'
@@ -30,6 +33,7 @@ export function clearSteps(result: LeafResult, marked: Uint8Array): void {
   }
   clear(result.stats.samples, 1)
   clear(result.stats.read, 1)
+  // Raw samples and profiles come from instant queries, which have only step 0.
   if (result.raw !== null && marked[0] === 1) result.raw = []
   if (result.profiles !== undefined && marked[0] === 1) result.profiles = []
   for (const part of result.parts) if (part !== null) clear(part.state, part.labels.length)

@@ -1,5 +1,6 @@
 // Prepares the result of a leaf (leaf-result.ts) for another thread or node. Its label sets are packed, so that no
 // string is copied once for each series, and the buffers of its columns are transferred instead of copied.
+// A leaf is the part of a query that reads one selector on a shard.
 import type { Labels } from '../../core/model/labels.ts'
 import { packLabels, unpackLabels, type PackedLabels } from '../../core/model/packed-labels.ts'
 import type { LeafResult } from './leaf.ts'
@@ -12,6 +13,7 @@ export type PackedLeafResult = Readonly<{ result: LeafResult; labels: readonly P
 /** @returns the message, and the buffers to transfer with it. The result must not be used afterwards. */
 export function packLeafResult(result: LeafResult): { message: PackedLeafResult; transfer: ArrayBuffer[] } {
   const labels: PackedLabels[] = []
+  /** Moves a part's labels to `labels`. `unpackLeafResult` must visit the parts in the same order. */
   const without = <T extends { labels: Labels[] }>(part: T): T => {
     labels.push(packLabels(part.labels))
     return { ...part, labels: [] }
@@ -62,6 +64,7 @@ export function columnBuffers(results: readonly PackedLeafResult[]): ArrayBuffer
 export function unpackedBytes({ result, labels }: PackedLeafResult): number {
   const memory = new LiveMemory()
   memory.addLeaf(result)
+  // The strings, plus an estimate in bytes for each use of a string (`refs`) and for each label set (`ends`).
   return labels.reduce(
     (bytes, { strings, refs, ends }) => bytes + copiedBytes(strings) + refs.length * 12 + ends.length * 160,
     memory.bytes,

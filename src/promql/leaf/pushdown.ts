@@ -4,6 +4,8 @@
 // fingerprints, which are hashes of the labels (../leaf-schedule.ts).
 //
 //   rows of the leaf → label_replace, join with a vector from the coordinator, … → rows | partial aggregate
+//
+// A leaf is a selector with the work that a shard does for each of its series.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { packLabels, unpackLabels, type PackedLabels } from '../../core/model/packed-labels.ts'
@@ -47,6 +49,7 @@ export function packOperand(vector: Vector, labels: readonly Labels[]): PackedOp
  * all series, can tell which error Prometheus would report. Throws the errors of the budget.
  */
 export function* pushdownSteps(leaf: ExtendedLeaf, plain: LeafResult, budget: Budget): Steps<LeafResult> {
+  // `sparsity` is set if the leaf has stopped early, and so has no series.
   if (leaf.pushdown === undefined || plain.sparsity !== undefined || hasUnexpectedTypes(leaf, plain.vector!))
     return plain
   try {

@@ -1,5 +1,7 @@
 // Operators and functions that a leaf applies to each series, before it aggregates or returns it. They change a row in
 // place.
+// A leaf is the part of a query that reads one selector on a shard. A row is one series' values at all steps, from the
+// index `base` on, and `presence` says whether each is empty, a float or a histogram.
 import { multiply } from '../../core/model/histogram-arithmetic.ts'
 import type { Annotations } from '../annotations.ts'
 import type { BinaryOp, Span } from '../ast.ts'
@@ -42,6 +44,7 @@ export function rowChangeOf(operation: RowOperation, annotations: Annotations): 
     const operate = scalarRowOperation(operation.scalar, operation.isSwapped, { ...operation, annotations })
     return (vector, base, histograms) => operate(vector, base, histograms, vector, base)
   }
+  // A function takes either histograms or floats. Samples of the other kind are dropped.
   const ofHistogram = histogramFunctions.get(operation.func)
   const ofFloat = floatChangeOf(operation.func, operation.params)
   return ({ values, presence, steps }, base, histograms) => {

@@ -3,6 +3,8 @@
 //
 // Surveys of all leaves decide whether a query is divided into slices of time (plan/slicing.ts). The leaf that noticed
 // sparse series cannot decide that alone: it has seen only its first series, and nothing of the other leaves.
+// A leaf is the part of a query that reads one selector. Its result has a row for each series or group, and sparse
+// series are those that exist in only a small part of the range.
 import type { Steps } from '../../core/base/steps.ts'
 import { labelsKey, metricNameLabel, valuesKey, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import type { SeriesSet } from '../../core/model/samples.ts'
@@ -27,6 +29,7 @@ export function* surveySteps(
   budget: Budget,
 ): Steps<CellCounts> {
   const probes = probesOf(set, Math.min(probesMax, set.length, Math.ceil(probedCellsMax / steps)))
+  // Without aggregations, each series is a whole row.
   const shares = aggregates?.map((groups) => shareOfGroup(set, probes, groups, budget)) ?? [() => 1]
   const vector = (yield* run(probes)).vector!
 

@@ -15,9 +15,12 @@ type Where = 'outside' | 'braces' | 'duration'
 export class Lexer {
   readonly text: string
   #at = 0
+  /** The offset at which the current token begins. `#at` is that of the next character. */
   #start = 0
   #where: Where = 'outside'
+  /** The number of open parentheses. */
   #parens = 0
+  /** Stays true until `]`, although `#where` returns to `outside` after the first number in the brackets. */
   #inBrackets = false
   #sawColon = false
   /**
@@ -25,6 +28,7 @@ export class Lexer {
    * by the parser. Here, `step()` and similar words count as durations too, so that `[step():]` can be read.
    */
   #sawDuration = false
+  /** The `end` or `error` token, once it has been read. */
   #last: Token | null = null
 
   constructor(text: string) {

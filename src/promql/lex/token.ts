@@ -4,7 +4,7 @@ import { quote } from '../../core/model/labels.ts'
 
 /**
  * The kind of a keyword or a sign is its own text, such as `sum`, `by` or `+`. An `error` token ends the stream, and
- * its text is the message.
+ * its text is the message. A `metric identifier` is a name that contains a colon.
  */
 export type TokenKind =
   | 'identifier'

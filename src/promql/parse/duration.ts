@@ -67,9 +67,11 @@ export function parseOffsetDuration(tokens: TokenStream): DurationExpr {
   }
 }
 
+/** The precedence of each operator. */
 const levels: Readonly<Record<string, number>> = { '+': 1, '-': 1, '*': 2, '/': 2, '%': 2, '^': 3 }
 type Operator = '+' | '-' | '*' | '/' | '%' | '^'
 
+/** Parses an expression whose operators have a higher precedence (`levels`) than `above`. 0 allows all operators. */
 function parseSum(tokens: TokenStream, above: number): DurationExpr {
   return continueSum(tokens, parseFactor(tokens), above)
 }
@@ -171,6 +173,7 @@ function wholeMs(seconds: number): number {
   return ms > 0 ? (seconds < 0 ? -ms : ms) : 0
 }
 
+/** Applies a sign to an operand. A constant stays a constant. */
 function signed(tokens: TokenStream, sign: Token, operand: DurationExpr): DurationExpr {
   const span = { from: sign.from, to: operand.span.to }
   if (operand.kind === 'constant') {

@@ -25,6 +25,7 @@ const levels: ReadonlyMap<TokenKind, number> = new Map<TokenKind, number>([
   ['==', 3], ['!=', 3], ['<', 3], ['<=', 3], ['>', 3], ['>=', 3], ['</', 3], ['>/', 3],
   ['+', 4], ['-', 4], ['*', 5], ['/', 5], ['%', 5], ['atan2', 5], ['bitand', 5], ['bitor', 5], ['bitxor', 5], ['^', 6],
 ]) // prettier-ignore
+/** The precedence of a sign, the same as that of `*`. */
 const signLevel = 5
 
 const withParam: ReadonlySet<string> = new Set(['topk', 'bottomk', 'count_values', 'quantile', 'limitk', 'limit_ratio'])
@@ -78,6 +79,7 @@ export class ExprParser {
       const group = tokens.takeIf('group_left') ?? tokens.takeIf('group_right')
       if (group !== null) {
         cardinality = group.kind === 'group_left' ? 'many-to-one' : 'one-to-many'
+        // The list of labels is optional. If neither it nor an expression follows, `parseGrouping` reports the problem.
         if (tokens.peek().kind === '(' || !startsExpr(tokens.peek().kind)) include = parseGrouping(tokens).labels
       }
     }
@@ -168,6 +170,7 @@ export class ExprParser {
     tokens.take()
     const next = tokens.peek().kind
     if (isAggregate(first.kind) && (next === '(' || next === 'by' || next === 'without')) return this.#aggregate(first)
+    // Keywords such as `start` and `step` have kinds that end in `()`, and are functions too.
     if (next === '(' && (first.kind === 'identifier' || first.kind.endsWith('()'))) return this.#call(first)
     return parseSelector(tokens, first)
   }
@@ -183,6 +186,7 @@ export class ExprParser {
     return { kind: 'call', span: { from: name.from, to }, func: name.text, args }
   }
 
+  /** Parses a list in parentheses. `to` is the offset behind it. */
   #arguments(): { args: Expr[]; to: number } {
     const tokens = this.#tokens
     this.#expect('(')

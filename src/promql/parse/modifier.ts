@@ -10,6 +10,7 @@ const durationWanted = 'number, duration, step(), or range()'
 /** Parses `expr[5m]` or `expr[1h:5m]`. The next token is the bracket. */
 export function parseBrackets(tokens: TokenStream, expr: Expr): Expr {
   const open = tokens.expect('[')
+  // Sets the context and the expectation that an error message about the duration names.
   tokens.durationContext = ['subquery or range selector', durationWanted]
   const range = parsePositiveDuration(tokens)
   if (tokens.takeIf(':') !== null) return parseSubquery(tokens, expr, range)
@@ -86,6 +87,7 @@ function parseAtTime(tokens: TokenStream, expr: Expr): { at: AtModifier; to: num
   const { value } = numberLiteral(tokens, tokens.take())
   const seconds = sign?.kind === '-' ? -value : value
   if (!(Math.abs(seconds) < 2 ** 63)) {
+    // Formats the number like Go's %f.
     const text = Number.isFinite(seconds)
       ? BigInt(seconds).toString() + '.000000'
       : seconds !== seconds
@@ -107,6 +109,7 @@ function timed(expr: Expr): Timed | null {
   return expr.kind === 'matrix' ? expr.selector : null
 }
 
+/** A copy of the expression with these modifiers, whose position now ends at `to`. */
 function withTime(expr: Expr, time: Timed, to: number): Expr {
   const span = { from: expr.span.from, to }
   if (expr.kind === 'matrix') return { ...expr, span, selector: { ...expr.selector, ...time } }

@@ -71,11 +71,13 @@ export function parseMetricSelector(text: string): {
   return { matchers: expr?.matchers ?? null, problems }
 }
 
+/** Runs a parser on a text. The result is null if any problem was recorded. */
 function parseWith<T>(
   text: string,
   parse: (tokens: TokenStream) => T,
 ): { expr: T | null; problems: readonly Problem[] } {
   const tokens = new TokenStream(text)
+  // A character takes at most three bytes, so a short text need not be measured.
   const bytes = text.length * 3 <= limits.queryBytesMax ? 0 : utf8Length(text)
   if (bytes > limits.queryBytesMax) {
     tokens.problem({ from: 0, to: text.length }, `query has ${bytes} bytes, limit is ${limits.queryBytesMax}`)

@@ -58,6 +58,7 @@ function parseMatcher(tokens: TokenStream): Matcher | null {
   const name = label.kind === 'string' ? unquoteString(label.text) : label.text
   const sign = tokens.peek()
   if (!isMatchKind(sign.kind)) {
+    // A quoted name without an operator, as in `{"a.b"}`, is the metric's name.
     if (label.kind === 'string') return { name: nameLabel, kind: '=', value: name }
     return tokens.unexpected('label matching', 'label matching operator')
   }

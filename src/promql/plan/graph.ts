@@ -1,5 +1,8 @@
 // The nodes and leaves of a plan while it is built. Equal ones are shared, and each leaf gets the stage in which its
 // parameters are known.
+// A leaf is a selector with the work that shards do for each series, and a stage is one round in which leaves run. A
+// grid is a node's evaluation times. A leaf node's `part` is the index of one of the leaf's aggregations, or −1 for its
+// series.
 import { labelsKey } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import type { PromqlFeatures, ValueType } from '../ast.ts'
@@ -10,10 +13,13 @@ import { childrenOf, type Node, type NodeBody, type Plan, type PlannedLeaf } fro
 
 export class PlanGraph {
   readonly features: PromqlFeatures
+  /** Matchers that are added to every leaf, to restrict a query to a tenant. */
   readonly #scope: readonly Matcher[] | undefined
   readonly #nodes = new Map<string, Node>()
   readonly #leaves: PlannedLeaf[] = []
+  /** The index in `#leaves` for each key of a leaf. */
   readonly #leafOf = new Map<string, number>()
+  /** The first stage in which each node's value is known. */
   readonly #stageOfNode = new Map<Node, number>()
 
   constructor(features: PromqlFeatures, scope: readonly Matcher[] | undefined) {
@@ -21,11 +27,15 @@ export class PlanGraph {
     this.#scope = scope
   }
 
-  /** Returns the node with this content. Equal nodes are created only once. */
+  /**
+   * Returns the node with this content. Equal nodes are created only once. `key` identifies the content apart from its
+   * kind and grid.
+   */
   node(grid: Grid, type: ValueType, body: NodeBody, key: string): Node {
     const whole = `${body.kind} ${grid.startMs} ${grid.stepMs} ${grid.steps} ${key}`
     const known = this.#nodes.get(whole)
     if (known !== undefined) {
+      // Annotations point to the last occurrence in the query, so its positions replace the earlier ones.
       if ('spans' in known && 'spans' in body) known.spans.list = body.spans.list
       return known
     }
@@ -37,6 +47,7 @@ export class PlanGraph {
     return node
   }
 
+  /** The node for a leaf's series. `params` are the nodes of its scalar arguments. */
   leafNode(type: ValueType, params: readonly Node[], written: Leaf): Node {
     const scope = this.#scope
     const leaf = scope === undefined ? written : { ...written, matchers: [...written.matchers, ...scope] }
@@ -63,6 +74,7 @@ export class PlanGraph {
   foldAggregate(body: NodeBody & { kind: 'aggregate' }): Node | null {
     const { of } = body
     let source = of
+    // Skips the calls that the planner adds to check that series are distinct without their names.
     if (source.kind === 'call' && (source.func === 'distinct' || source.func === 'merged')) source = source.args[0]!
     if (source.kind !== 'leaf' || source.part >= 0) return null
     const planned = this.#leaves[source.leaf]!

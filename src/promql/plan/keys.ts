@@ -1,4 +1,6 @@
 // Keys by which the planner finds equal parts of a query.
+// A leaf is a selector with the work that shards do for each series, and `params` are the nodes of its scalar
+// arguments.
 import type { Leaf } from '../leaf/leaf.ts'
 import type { RowOperation } from '../leaf/row-operations.ts'
 import type { Node } from './node.ts'
@@ -23,6 +25,7 @@ export function nonFinite(_name: string, value: unknown): unknown {
   return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
 }
 
+/** Leaves out positions in the query, and compares scalars by their bits. */
 function operationsKey(operations: readonly RowOperation[]): string {
   const bits = (values: Float64Array): string => Buffer.from(values.buffer).toString('base64')
   return JSON.stringify(operations, (name, value: unknown) =>

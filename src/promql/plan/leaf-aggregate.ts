@@ -14,6 +14,7 @@ export function leafAggregateOf(
   { op, param, grouping, without, spans }: NodeBody & { kind: 'aggregate' },
   { isOfSelector = false } = {},
 ): LeafAggregate | null {
+  // The k of topk and bottomk, which must be a literal number. It is 0 for other aggregations.
   let k = 0
   if (op === 'topk' || op === 'bottomk') {
     if (param === null || param.kind !== 'number' || !(param.value >= 1 && param.value < 2 ** 31)) return null
@@ -24,5 +25,6 @@ export function leafAggregateOf(
   // exception is `count by (__name__)` of a plain selector, which removes no name, and often runs over all series
   const countsByName = isOfSelector && op === 'count'
   if (grouping.some(isMetadataLabel) && !countsByName) return null
+  // `spans.list` has the positions in the query: of the aggregation, and then of its expression.
   return { op: op as LeafAggregate['op'], grouping, without, k, exprSpan: spans.list[1]!, span: spans.list[0]! }
 }

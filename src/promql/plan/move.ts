@@ -1,5 +1,7 @@
 // Moves the plan of an instant query to another time. Rules run the same query again and again, and this costs much
 // less than planning.
+// A plan is not movable if it has subqueries or absolute times such as `@`. Its grid is its evaluation times, and its
+// leaves read the selectors.
 import { assert } from '../../core/base/assert.ts'
 import type { Node, Plan } from './node.ts'
 
@@ -9,6 +11,7 @@ export function movedPlan(plan: Plan, timeMs: number): Plan {
   const byMs = timeMs - plan.grid.startMs
   // Without subqueries, all nodes of an instant query have the same grid
   const grid = { ...plan.grid, startMs: timeMs }
+  /** The copies by id, so that shared nodes stay shared. */
   const moved: Node[] = []
   const move = (node: Node): Node => (moved[node.id] ??= copy(node))
   const copy = (node: Node): Node => {

@@ -1,5 +1,7 @@
 // Finds the leaves whose selectors a join may narrow (../narrowing.ts). This file has the conditions that the query's
 // text decides. Series that the join would drop must be unable to cause an error or an annotation on their way to it.
+// A leaf is the part of a query that reads one selector. To narrow it is to add a matcher for the label values on the
+// join's other side. A series' signature is its labels in `on`.
 import { metricNameLabel } from '../../core/model/labels.ts'
 import type { VectorMatching } from '../ast.ts'
 import { hasCounterSuffix } from '../functions/range.ts'
@@ -34,9 +36,11 @@ export function narrowableLeaves(plan: Plan): Map<number, NarrowableLeaf> {
     if (base.kind !== 'leaf') continue
     const planned = plan.leaves[base.leaf]!
     const { leaf } = planned
+    // The join must be the only user of the leaf, so the leaf must have one result: its series, or one aggregation.
     const results = leaf.aggregates.length + Number(leaf.wantsVector)
     if (results !== 1 || !isSilent(planned)) continue
 
+    // Skips the calls that the planner adds to check that series are distinct.
     let operand: Node = base
     let parent = onlyParentOf(operand)
     while (parent?.kind === 'call' && checkFunctions.has(parent.func)) {

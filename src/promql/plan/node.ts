@@ -93,7 +93,7 @@ export type Plan = Readonly<{
   features: PromqlFeatures
 }>
 
-/** A leaf, and the nodes that give scalar arguments which are not known yet. */
+/** A leaf, and the nodes that give scalar arguments which are not known yet. `stage` is the index in `Plan.stages`. */
 export type PlannedLeaf = { leaf: Leaf; params: readonly Node[]; stage: number }
 
 export function childrenOf(node: Node): readonly Node[] {

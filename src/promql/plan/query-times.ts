@@ -21,6 +21,7 @@ export class QueryTimes implements TimesOfQuery {
   hasReturnedRange = false
 
   constructor({ startMs, endMs, stepMs }: QueryRange) {
+    // A step of 0 means an instant query.
     this.#range = { startMs, endMs: stepMs === 0 ? startMs : endMs, stepMs }
     this.#durations = { stepMs, rangeMs: this.#range.endMs - startMs }
   }
@@ -38,6 +39,7 @@ export class QueryTimes implements TimesOfQuery {
     return this.shifted(expr.at, offset, grid)
   }
 
+  /** The times for a grid of steps with this `@` (null for none) and this offset in milliseconds. */
   shifted(at: AtModifier | null, offset: number, grid: Grid): SelectorTimes {
     if (at !== null) {
       const fixed = this.atMs(at) - offset

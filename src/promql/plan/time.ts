@@ -50,13 +50,16 @@ export class InvarianceFinder {
       }
       case 'call': {
         const traits = traitsOf(expr.func)
+        // These functions are start(), end(), range() and step().
         if (traits.isOfQuery === true) return { invariant: true, wrap: false }
         const args = expr.args.map(withoutParens)
+        // info() reads its info series at the time that all selectors of its argument share, or else at each step.
         if (expr.func === 'info') {
           const same = this.of(args[0]!).invariant && sharedReference(args[0]!, this.#times) !== null
           return { invariant: same, wrap: same }
         }
         const all = args.every((arg) => this.of(arg).invariant)
+        // A function of the evaluation time varies, except timestamp() of a selector, which gives the sample's time.
         const safe =
           traits.dependsOnTime !== true || (expr.func === 'timestamp' && args.every((arg) => arg.kind === 'selector'))
         return { invariant: all && safe, wrap: all && safe }

@@ -31,7 +31,9 @@ import { parseScript, type Command, type EvalCommand, type Expectation, type Exp
 import type { SequenceValue } from './series-description.ts'
 import { MemoryStorage } from './storage.ts'
 
+/** `problem` is null if the eval has passed. */
 export type EvalOutcome = Readonly<{ line: number; expr: string; problem: string | null }>
+/** `problem` is set if the script could not be parsed or loaded to its end. */
 export type ScriptOutcome = Readonly<{
   evals: readonly EvalOutcome[]
   problem: Readonly<{ line: number; message: string }> | null
@@ -196,6 +198,7 @@ class EvalRun {
   #runInstant(expr: Expr): void {
     const time = this.#command.startMs
     this.#runInstantAt(expr, time)
+    // With `@` on every selector, the result must be the same at any evaluation time.
     const pinned = withTimes(expr, time)
     if (pinned === null) return
     const times = time === 0 ? [-1000, 0, 1000] : [-10 * time, 0, Math.trunc(time / 5), time, 10 * time]
@@ -340,6 +343,7 @@ function compareSeries(
   endMs: number,
   stepMs: number,
 ): void {
+  // The indexes of the next float and the next histogram.
   let f = 0
   let h = 0
   const shown = printLabels(series.labels)
@@ -370,6 +374,9 @@ function close(a: number, b: number): boolean {
   return almostEqual(a, b, epsilon)
 }
 
+/**
+ * Compares within the tolerance. Schema −53 means custom buckets. The reset hint counts only if the script states it.
+ */
 function histogramsMatch(want: SequenceValue, actual: Histogram): boolean {
   const a = compact(want.histogram!)
   const b = compact(actual)

@@ -122,6 +122,7 @@ class ScriptReader {
     const stepMs = this.#duration(match[2]!, number, 'step')
     // If a series is given twice, the second one replaces the first
     const series = new Map<string, LoadedSeries>()
+    // An `@st` line with start times, which belongs to the sample line after it; null if none is waiting.
     let starts: { labels: Labels; offsets: (number | null)[]; line: number } | null = null
     for (const [text, at] of this.#block()) {
       const startLine = /^(\S+)@st[\t ]+(.*)$/.exec(text)
@@ -282,7 +283,10 @@ class ScriptReader {
   }
 }
 
-/** Parses `_`, `-1m`, `-1mx5` or `-1m-30sx5`: start times as offsets from the time of the sample. */
+/**
+ * Parses `_`, `-1m`, `-1mx5` or `-1m-30sx5`: start times as offsets from the time of the sample. `_` gives null, for no
+ * start time.
+ */
 function parseStarts(text: string, line: number): (number | null)[] {
   const out: (number | null)[] = []
   for (const item of text.split(/\s+/).filter((part) => part !== '')) {
@@ -291,6 +295,7 @@ function parseStarts(text: string, line: number): (number | null)[] {
       for (let i = 0; i < (blank[1] === undefined ? 1 : Number(blank[1])); i++) out.push(null)
       continue
     }
+    // The groups: sign and first offset; operator, sign and increment; repetitions. Units exclude `x`, which repeats.
     const match = /^([+-]?)([0-9]+[a-wyz]*)(?:(?:([+-])([+-]?)([0-9]+[a-wyz]*))?x([0-9]+))?$/.exec(item)
     if (match === null) throw new ScriptError(line, `invalid @st sequence: invalid ST item "${item}"`)
     const base = parseDuration(match[2]!)

@@ -10,7 +10,10 @@ import { parseDuration } from '../../core/model/duration.ts'
 import { staleNaN } from '../../core/model/staleness.ts'
 import { parseMetricSelector } from '../parse/parse.ts'
 
-/** An entry of a sequence. `hintSet`: the text states the counter reset hint of the histogram. */
+/**
+ * An entry of a sequence. `hintSet`: the text states the counter reset hint of the histogram. `omitted`: there is no
+ * sample at this step, written `_`.
+ */
 export type SequenceValue = Readonly<{ omitted: boolean; value: number; histogram: Histogram | null; hintSet: boolean }>
 
 export type SeriesDescription = Readonly<{ labels: Labels; values: readonly SequenceValue[] }>
@@ -65,6 +68,7 @@ function quoteEnd(line: string, from: number): number {
 }
 
 const number = String.raw`(?:[0-9][0-9_]*\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?|[iI][nN][fF]|[nN][aA][nN]|(?:[0-9]+(?:ms|[smhdwy]))+)`
+/** A first value, optionally with an increment and a number of repetitions: `2+3x4`. */
 const floatItem = new RegExp(String.raw`^([+-]?${number}|stale)(?:([+-]${number})?x([0-9]+))?$`)
 
 /**
@@ -92,6 +96,7 @@ export function parseSequence(text: string, valuesMax = Infinity): Result<Sequen
   }
 }
 
+/** Appends at most `most` values to `out`. Returns the problem, or null. */
 function parseFloatItem(item: string, out: SequenceValue[], most: number): string | null {
   const omitted = /^_(?:x([0-9]+))?$/.exec(item)
   if (omitted !== null) {
@@ -119,6 +124,7 @@ function parseNumber(text: string): number {
   if (/^inf$/i.test(bare)) return sign * Infinity
   if (/^nan$/i.test(bare)) return NaN
   if (/[smhdwy]$/.test(bare)) return (sign * parseDuration(bare).ms) / 1000
+  // A leading zero means octal, as in Go.
   if (/^0[0-7]+$/.test(bare)) return sign * parseInt(bare, 8)
   return sign * Number(bare)
 }
@@ -136,6 +142,7 @@ function histogramItemEnd(text: string, from: number): number {
   return end
 }
 
+/** Like `parseFloatItem`, for `{{…}}`, `{{…}}x3` and `{{…}}+{{…}}x3`. */
 function parseHistogramItem(item: string, out: SequenceValue[], most: number): string | null {
   const match = /^(\{\{[^}]*\}\})(?:([+-])(\{\{[^}]*\}\}))?(?:x([0-9]+))?$/.exec(item)
   if (match === null || (match[2] !== undefined && match[4] === undefined))

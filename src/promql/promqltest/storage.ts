@@ -13,6 +13,7 @@ type StoredSeries = {
   /** Staleness markers are stored as bits: see core/model/staleness.ts. */
   values: number[]
   histograms: (Histogram | null)[]
+  /** The start time of each sample's counter; 0 if it is unknown. */
   startTimes: number[]
   hasHistograms: boolean
   /** Histograms with the hints that a storage would return; null if samples were added since. */

@@ -4,6 +4,7 @@ import { parseJson, type Api } from '../../../core/cloud/api.ts'
 import { readXml, type Xml } from '../../../core/cloud/xml.ts'
 import { formHeaders, type AwsAccount } from '../../../core/cloud/aws.ts'
 
+/** `service` is AWS' name of the service, such as `ec2`. `endpoint` is its URL, or '' for the default. */
 type Service = Readonly<{ service: string; endpoint: string }>
 
 /**
@@ -59,7 +60,7 @@ export function numbered(name: string, values: readonly string[]): Record<string
 }
 
 type Tag = Readonly<{ key?: string; value?: string }>
-/** Labels for tags. Tags without a value are omitted. */
+/** Labels for tags. Tags without a value are omitted. Each label's name is `start` followed by the tag's key. */
 export function tagged(start: string, tags: readonly Tag[] | null | undefined): Meta {
   const whole = (tags ?? []).flatMap(({ key, value }) =>
     key === undefined || value === undefined ? [] : [[key, value]],
@@ -67,6 +68,7 @@ export function tagged(start: string, tags: readonly Tag[] | null | undefined): 
   return keyed(start, Object.fromEntries(whole))
 }
 
+/** Reads tags from their elements. `key` and `value` are the names of the two children of each. */
 export function xmlTags(list: readonly Xml[], key = 'Key', value = 'Value'): Tag[] {
   return list.map((tag) => ({ key: tag.get(key).text, value: tag.get(value).text }))
 }

@@ -1,4 +1,7 @@
 // What the sections of AWS' mechanisms have in common. Source: prometheus discovery/aws.
+// A section is one entry of a list such as `ec2_sd_configs`. The second argument of `field` and `alwaysPrinted` is the
+// default, and `alwaysPrinted` keys appear in the printed configuration even if empty. Strings such as `aws.Filter` are
+// Go's type names, which Prometheus' error messages contain.
 import {
   address,
   alwaysPrinted,
@@ -21,6 +24,7 @@ export const credentials = {
 }
 export const filter = nameValues('aws.Filter')
 export const filters = alwaysPrinted(list(filter, '[]*aws.Filter', 'empty or null section in filters'))
+/** The keys of the mechanisms that find single machines: EC2 and Lightsail. */
 export const machineFields = {
   endpoint: alwaysPrinted(address()),
   region: alwaysPrinted(text()),
@@ -28,6 +32,7 @@ export const machineFields = {
   refresh_interval: field(duration(), 60_000),
   port: alwaysPrinted(int(), 80),
 }
+/** The keys of the mechanisms that find members of clusters, such as ECS, MSK and RDS. */
 export const clusterFields = {
   region: alwaysPrinted(text()),
   endpoint: alwaysPrinted(address()),
@@ -37,6 +42,7 @@ export const clusterFields = {
   refresh_interval: field(duration(), 60_000),
 }
 
+/** The key `request_concurrency`, with `requests` as its default. */
 export const concurrency = (requests: number) => ({ request_concurrency: field(int(), requests) })
 
 /** The check of sections that have `concurrency`. */

@@ -20,10 +20,11 @@ export type Access = Readonly<{
   http: HttpClientOptions
   /** Gets credentials that change, for example from a program; null if `http` contains all credentials. */
   login: Login | null
-  /** The namespace of this pod; '' outside a cluster. */
+  /** The namespace of this pod; '' unless the pod's service account is used and `own_namespace` is set. */
   ownNamespace: string
 }>
 
+/** The directory in which Kubernetes mounts a pod's service account. */
 const account = '/var/run/secrets/kubernetes.io/serviceaccount'
 
 /** The files and variables that contain a service account or name a kubeconfig. */
@@ -67,6 +68,7 @@ function fromPod(wantsNamespace: boolean, { disk, environment }: Surroundings): 
   }
 }
 
+/** A YAML value without positions. All scalars are text, so booleans are compared with 'true'. */
 type Plain = string | null | readonly Plain[] | { readonly [key: string]: Plain }
 
 /** Reads the cluster and user of the current context. */
@@ -76,6 +78,7 @@ function fromKubeconfig(path: string, disk: Disk): Access {
   const { root, problems } = parseYaml(decodeText(disk.read(path)), path)
   if (problems[0] !== undefined) throw wrong(`line ${problems[0].line}: ${problems[0].message}`)
   const config = new Fields(plain(root))
+  /** Finds the entry called `name` in a top-level list, such as `clusters`, and returns its map `field`. */
   const named = (list: string, field: string, name: string): Fields => {
     const found = config.list(list).find((one) => one.text('name') === name)
     if (found === undefined) throw wrong(`${field} "${name}" does not exist`)
@@ -135,6 +138,7 @@ function fromKubeconfig(path: string, disk: Disk): Access {
   return { server, http, login: isLoggedIn ? null : loginOf(user, cluster, path, disk, wrong), ownNamespace: '' }
 }
 
+/** How the user gets expiring credentials, from `exec` or `auth-provider`; null if the user has neither. */
 function loginOf(
   user: Fields,
   cluster: Fields,

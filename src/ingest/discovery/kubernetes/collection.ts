@@ -51,6 +51,7 @@ export type CollectionOptions<T> = Readonly<{
   /** Only names, labels and owners are needed, so the server may omit the rest. */
   metadataOnly: boolean
   userAgent: string
+  /** Converts an object of the API to the value that is kept. */
   read: (raw: RawObject) => T
   /**
    * Called for every object that was added, removed or changed. `before` is undefined for new objects, `now` for
@@ -95,6 +96,7 @@ export class Collection<T> {
   readonly #stopped = new AbortController()
   /** The last known version of the collection; '' if a list is needed first. */
   #version = ''
+  /** Whether a failure has been reported, and no request has succeeded since. */
   #failing = false
 
   constructor(options: CollectionOptions<T>) {
@@ -182,14 +184,17 @@ export class Collection<T> {
       version = list.metadata?.resourceVersion ?? ''
     } while (next !== '')
     this.#keepOnly(seen)
+    // '' would cause another list. A watch from version '0' starts at any version that the server has.
     this.#version = version === '' ? '0' : version
     this.#recover()
   }
 
+  /** Requests one page. `next` is the `continue` token of the page before, or '' for the first. */
   async #page(next: string): Promise<RawList> {
     const { client, clock } = this.#options
     const { signal } = this.#stopped
     for (let retries = 0; ; retries++) {
+      // With a `bodyBytesMax` of 0, only the HTTP client's own limit applies.
       const { status, headers, body } = await client.request({
         method: 'GET',
         url: this.#url({ limit: String(pageObjects), continue: next }),
@@ -218,6 +223,7 @@ export class Collection<T> {
     const ended = new AbortController()
     const stop = (): void => ended.abort()
     const { signal } = this.#stopped
+    // The first error in the stream or the response's status; null if there is none.
     let wrong: unknown = null
     const lines = new LineReader((line) => {
       if (wrong === null && !signal.aborted) this.#event(parseJsonText(line) as RawEvent)
@@ -272,6 +278,7 @@ export class Collection<T> {
     this.#recover()
   }
 
+  /** Stores an object, reports it if its value has changed, and returns its key. */
   #put(raw: RawObject): string {
     const { read, changed } = this.#options
     const key = keyOf(raw)
@@ -280,7 +287,8 @@ export class Collection<T> {
     if (before !== undefined && before.version === version && version !== '') return key
     const value = read(raw)
     if (before !== undefined && sameValue(before.value, value)) {
-      before.version = version // mostly a heartbeat
+      // Only fields that `read` drops have changed.
+      before.version = version // mostly the time of a heartbeat
       return key
     }
     this.#items.set(key, { version, value })

@@ -32,15 +32,20 @@ type RawSlice = RawObject &
       | null
   }>
 
-/** One address and port. `pod` and `node` are the keys of the pod and node behind the address, '' if unknown. */
+/**
+ * One address and port. `pod` and `node` are the keys of the pod and node behind the address, '' if unknown. A pod's
+ * key is `namespace/name`, and a node's key is its name.
+ */
 export type Endpoint = Readonly<{
   labels: Labels
+  /** Undefined if an endpoint slice gives no port number. */
   port: number | undefined
   /** Takes precedence over the protocol of the container's port; null if missing. */
   protocol: string | null
   pod: string
   node: string
 }>
+/** One Endpoints or EndpointSlice object. Its `labels` apply to all its endpoints. */
 export type Endpoints = Readonly<{
   namespace: string
   labels: Labels

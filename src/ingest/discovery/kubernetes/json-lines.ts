@@ -10,7 +10,9 @@ const LF = 10
 export class LineReader {
   readonly #onLine: (line: string) => void
   readonly #decoder = new TextDecoder()
+  /** The start of a line whose end has not arrived yet. */
   #pieces: Uint8Array[] = []
+  /** The total length of `#pieces`. */
   #bytes = 0
 
   constructor(onLine: (line: string) => void) {
@@ -38,6 +40,7 @@ export class LineReader {
     return this.#join(new Uint8Array(0))
   }
 
+  /** Decodes the waiting pieces followed by `end`, and forgets the pieces. */
   #join(end: Uint8Array): string {
     const whole = new Uint8Array(this.#bytes + end.length)
     let at = 0

@@ -26,7 +26,10 @@ function namesOf(resource: string, kind: 'label' | 'annotation', key: string): r
 
 export type Pair = readonly [name: string, value: string]
 
-/** The meta labels for an object's labels and annotations. */
+/**
+ * The meta labels for an object's labels and annotations. `resource` is the object's kind in their names, such as
+ * `pod`.
+ */
 export function keyPairs(resource: string, { metadata }: RawObject): Pair[] {
   const pairs: Pair[] = []
   const add = (kind: 'label' | 'annotation', values: Readonly<Record<string, string>> = {}): void => {

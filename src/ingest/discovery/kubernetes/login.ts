@@ -33,6 +33,7 @@ export type OidcLogin = Readonly<{
   tls: TlsOptions
 }>
 export type Login = ExecLogin | OidcLogin
+/** `token`, `cert` and `key` are '' if not given. `expiresMs` is Infinity for credentials that do not expire. */
 type Credentials = Readonly<{ token: string; cert: string; key: string; expiresMs: number }>
 export type LoginPorts = Readonly<{ http: Http; clock: Clock; programs: Programs }>
 
@@ -44,7 +45,11 @@ export class LoginClient implements HttpClient {
   readonly #login: Login
   readonly #http: HttpClientOptions
   readonly #ports: LoginPorts
+  /** The running or finished login; null if the next request must log in. */
   #credentials: Promise<Credentials> | null = null
+  /**
+   * When the credentials expire. Infinity during a login, so that no request takes it for expired and starts another.
+   */
   #expiresMs = Infinity
   #refreshToken: string
   /** The client for the current certificate. Certificates belong to connections, tokens to single requests. */

@@ -11,12 +11,14 @@ const roles = ['endpointslice', 'endpoints', 'node', 'pod', 'service', 'ingress'
 export function kubernetesMetrics(registry: MetricsRegistry) {
   const name = (rest: string): string => `prometheus_sd_kubernetes_${rest}`
   const events = registry.counter(name('events_total'), 'The number of Kubernetes events handled.', ['role', 'event'])
+  // Calling `labels` creates a series, so that it is exported as 0 before its first use.
   for (const role of roles) for (const event of ['add', 'delete', 'update']) events.labels(role, event)
   const requests = registry.counter(
     name('http_request_total'),
     'Total number of HTTP requests to the Kubernetes API by status code.',
     ['status_code'],
   )
+  // The summaries in this file have no quantiles (`[]`), only a sum and a count.
   const latencies = registry.summary(
     name('http_request_duration_seconds'),
     'Summary of latencies for HTTP requests to the Kubernetes API by endpoint.',
@@ -88,11 +90,13 @@ export function countedClient(
         status = String(response.status)
         return response
       } catch (thrown) {
+        // An error carries a status if the response had begun before the request failed.
         const begun = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
         if (typeof begun === 'number') status = String(begun)
         throw thrown
       } finally {
         requests.labels(status).inc()
+        // Only watches stream their body `into` a reader.
         if (request.into === undefined)
           latencies.labels(endpointOf(request.url)).observe((clock.monotonicMs() - startMs) / 1000)
       }

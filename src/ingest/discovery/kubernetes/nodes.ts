@@ -15,7 +15,10 @@ type RawNode = RawObject &
     }>
   }>
 
-/** `labels` are attached to targets on the node; `state` and `targets` are only for the role node. */
+/**
+ * `labels` are attached to targets on the node; `state` and `targets` are only for the role node. `state` has the
+ * labels for the node's provider id and conditions. `targets` is the kubelet, or empty if the node has no address.
+ */
 export type Node = Readonly<{ labels: Labels; state: Labels; targets: readonly Labels[] }>
 
 /** Types of a node's addresses, sorted by preference. */

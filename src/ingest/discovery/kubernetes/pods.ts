@@ -31,6 +31,7 @@ export type Container = Readonly<{
   name: string
   image: string
   id: string
+  /** Whether it is an init container. */
   init: boolean
   ports: readonly Readonly<{ name: string; number: number; protocol: string }>[]
 }>
@@ -38,6 +39,7 @@ export type Pod = Readonly<{
   namespace: string
   /** '' while the pod starts, and after its eviction. */
   ip: string
+  /** The name of the pod's node; '' if it has none yet. */
   node: string
   controller: Owner | null
   labels: Labels
@@ -111,7 +113,10 @@ export function podTargets({ ip, containers }: Pod): Labels[] {
   })
 }
 
-/** Labels of the container that serves an endpoint's port; of several containers, the last one. */
+/**
+ * Labels of the container that serves an endpoint's port; of several containers, the last one. Empty if no container
+ * has the port `number`. `protocol` is the endpoint's, or null to use that of the container's port.
+ */
 export function containerLabels(
   { containers }: Pod,
   number: number | undefined,
@@ -125,7 +130,7 @@ export function containerLabels(
   return found
 }
 
-/** Targets for the ports of a pod that no endpoint contains. */
+/** Targets for the ports of a pod that no endpoint contains. `named` has the port numbers that endpoints do contain. */
 export function otherPortTargets({ ip, containers }: Pod, named: ReadonlySet<number | undefined>): Labels[] {
   if (ip === '') return []
   return containers.flatMap((container) =>

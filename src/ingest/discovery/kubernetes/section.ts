@@ -1,4 +1,6 @@
 // The section `kubernetes_sd_configs`. Source: prometheus discovery/kubernetes.
+// `alwaysPrinted` keys appear in the printed configuration even if empty. Strings such as `kubernetes.plain` are Go's
+// type names, which Prometheus' error messages contain. `report(null, …)` reports a problem of the whole section.
 import { isDefaultHttpClient } from '../../../core/schema/http-client.ts'
 import { alwaysPrinted, bool, field, filePath, list, oneOf, struct, text, url } from '../../../core/schema/schema.ts'
 import { quote } from '../../../core/model/labels.ts'
@@ -9,6 +11,7 @@ export type KubernetesRole = (typeof kubernetesRoles)[number]
 
 const role = oneOf(kubernetesRoles, (name) => `unknown Kubernetes SD role ${quote(name)}`)
 
+/** For each role of a section, the roles that its selectors may have. */
 const allowedSelectors: Readonly<Record<KubernetesRole, readonly string[]>> = {
   pod: ['pod', 'node'],
   service: ['service'],
@@ -97,6 +100,7 @@ function fieldSelectorProblem(selector: string): string | null {
     const sign = /!=|==|=/.exec(term)
     if (sign === null) return `invalid selector: '${selector}'; can't understand '${term}'`
     const value = term.slice(sign.index + sign[0].length)
+    // After the valid escapes are removed, any `\`, `=` or `,` that remains is an error.
     const bad = /\\(?![\\,=])|[=,]/.exec(value.replace(/\\[\\,=]/g, ''))
     if (bad !== null)
       return `invalid field selector: invalid ${bad[0] === '\\' ? 'escape sequence' : 'unescaped character'} in value: ${value}`
@@ -104,8 +108,11 @@ function fieldSelectorProblem(selector: string): string | null {
   return null
 }
 
+/** A label's key: an optional DNS prefix with a slash, then up to 63 characters. */
 const name = String.raw`(?:[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?`
+/** A label's value, which may be empty. */
 const word = String.raw`([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?`
+/** One term of a label selector and the comma after it. Sticky, so it matches only at `lastIndex`. */
 const requirement = new RegExp(
   String.raw`\s*(?:!\s*${name}|${name}\s*(?:(?:=|==|!=)\s*${word}|[<>]\s*-?\d+|\s(?:in|notin)\s*\(\s*${word}\s*(?:,\s*${word}\s*)*\))?)\s*(?:,|$)`,
   'y',

@@ -30,6 +30,7 @@ export function readService(raw: RawObject): Service {
   const { metadata, spec, status } = raw as RawService
   const { name = '', namespace = '' } = metadata ?? {}
   const type = spec?.type ?? ''
+  // The addresses that the load balancer has been assigned.
   const given = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip = '' }) => (ip === '' ? [] : [ip]))
   const dual = spec?.ipFamilyPolicy === 'PreferDualStack' || spec?.ipFamilyPolicy === 'RequireDualStack'
   return {
@@ -78,6 +79,7 @@ export function readIngress(raw: RawObject): Ingress {
     labels: objectLabels('ingress', raw, own),
     targets: (spec?.rules ?? []).flatMap(({ host = '', http }) => {
       const scheme = secured.some((pattern) => matchesHost(pattern, host)) ? 'https' : 'http'
+      // A rule without `http` gives one target, for the path `/`.
       const paths = http === undefined ? [''] : (http.paths ?? []).map(({ path }) => path ?? '')
       return paths.map((path) =>
         targetLabels(host, { ingress_scheme: scheme, ingress_host: host, ingress_path: path === '' ? '/' : path }),

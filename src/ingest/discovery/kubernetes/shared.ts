@@ -12,6 +12,7 @@ type Listener<T> = Readonly<{
   failed: (why: string) => void
   recovered: () => void
 }>
+/** What a job wants to watch. `access` is the server and credentials, and `path` is for example `api/v1/pods`. */
 type Wanted<T> = Pick<CollectionOptions<T>, 'selector' | 'metadataOnly' | 'read' | 'clock' | 'log' | 'userAgent'> &
   Readonly<{ access: Access; path: string }>
 
@@ -27,10 +28,13 @@ export interface Watch<T> {
 type Shared = {
   readonly collection: Collection<unknown>
   readonly listeners: Set<Listener<unknown>>
+  /** Whether the collection has been started, which the first job to start does. */
   started: boolean
+  /** Whether the first list of all objects is complete. */
   synced: boolean
   /** Description of the current problem; null if there is none. */
   failure: string | null
+  /** The number of `watch` calls whose result has not been stopped. At 0, the collection stops. */
   users: number
 }
 

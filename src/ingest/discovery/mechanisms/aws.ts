@@ -48,6 +48,7 @@ const section = discoverySection('aws', {
     return checkHttpClient(value, report)
   },
   options: (value): Readonly<{ role: Role }> => {
+    // This section has no defaults of its own, so 0 means "not set". The numbers below are the mechanisms' defaults.
     const { role: kind, refreshIntervalMs, port, filters, clusters, ...rest } = plainOptions(value)
     const base = {
       ...rest,
@@ -78,6 +79,7 @@ const section = discoverySection('aws', {
 
 export const awsDiscovery = { ...section, open }
 
+/** The HTTP client's keys, with false as the default of `follow_redirects` and `enable_http2`. */
 function httpDefaultsOff() {
   const { follow_redirects, enable_http2, ...rest } = withHttp({}, {})
   return {

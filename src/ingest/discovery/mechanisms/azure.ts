@@ -100,13 +100,17 @@ const requestsAtOnce = 16
 
 function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { subscriptionId, resourceGroup, refreshIntervalMs } = options
+  // `manager` is the URL of Azure's Resource Manager API.
   const { manager, authorize } = azureLogin(options, ports)
   const base = `${manager}/subscriptions/${encodeURIComponent(subscriptionId)}`
   const inGroup = resourceGroup === '' ? '' : `/resourceGroups/${encodeURIComponent(resourceGroup)}`
+  /** The power state of each machine, by its id in lower case. */
   let states: ReadonlyMap<string, string> = new Map()
+  /** Cached network interfaces by id, each with the time at which it expires. */
   const nics = new Map<string, { nic: Nic | null; untilMs: number }>()
 
   return pollingApi(options, config, ports, async (api, logins) => {
+    // `logins()` is a separate HTTP client for login requests.
     const headers = await authorize(logins())
     const pages = async <T>(path: string, more = ''): Promise<T[]> => {
       const found: T[] = []
@@ -134,6 +138,7 @@ function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): M
       }
     }
     try {
+      // The states are requested while the machines are listed. `scaleSet` is '' for a machine outside scale sets.
       const statesKnown = newStates()
       const machines = (await pages<Machine>(`${base}${inGroup}/providers/Microsoft.Compute/virtualMachines`)).map(
         (vm) => ({

@@ -88,7 +88,9 @@ type Entry = Readonly<{
   Checks?: readonly Readonly<{ CheckID?: string; Status?: string }>[] | null
 }>
 
+/** How long the server may hold a request while nothing changes. */
 const waitSeconds = 120
+/** Added to that wait to give the request's timeout. */
 const marginMs = 15_000
 const retryMs = 15_000
 /** How long a slow service may delay the first targets of the others. */
@@ -156,7 +158,10 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     return { value: parseJsonText(text) as T, index: Number(response.headers['x-consul-index'] ?? 0) }
   }
 
-  /** Repeats a request until stopped, at most once per refresh interval, and calls `changed` for new responses. */
+  /**
+   * Repeats a request until stopped, at most once per refresh interval, and calls `changed` for new responses. `ended`
+   * is called after each request, even a failed one.
+   */
   const follow = async <T>(
     call: 'services' | 'service',
     path: string,
@@ -166,6 +171,7 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     ended: () => void = () => {},
   ): Promise<void> => {
     const endpoint = call === 'services' ? 'catalog' : 'health'
+    // The index of the last response. With 0, the server responds at once.
     let index = 0
     while (!signal.aborted) {
       const started = clock.monotonicMs()
@@ -181,6 +187,7 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
         if (options.allowStale) parameters.push(['stale', 'true'])
         const response = await ask<T>(path, parameters, signal)
         if (signal.aborted) return
+        // null clears the problem that status pages show for this path.
         trouble(path, null)
         // a lower index means that the server has restarted
         if (response.index !== index || index === 0) changed(response.value)
@@ -287,6 +294,7 @@ async function watchServices(
   })
   if (signal.aborted) return
   const { services, tags, filter } = options
+  // Named services without tags or a filter are watched directly, without the catalog.
   if (services.length > 0 && tags.length === 0 && filter === '') return new Set(services).forEach(watch)
   const wanted = (name: string, has: readonly string[]): boolean =>
     (services.length === 0 || services.includes(name)) && tags.every((tag) => has.includes(tag))
@@ -304,12 +312,14 @@ async function watchServices(
         trouble(`health/service/${encodeURIComponent(name)}`, null)
         settled(name)
       }
+      // Without services there is nothing to wait for. Even an empty result is emitted, as the section's first.
       if (watched.size === 0) held = null
       if (gone.length > 0 || watched.size === 0) publish(gone.map((source) => ({ source, targets: [], labels: [] })))
     },
   )
 }
 
+/** The label `tags` has a separator on both sides, so without tags it is two separators, as in Prometheus. */
 function targetOf({ Node: node = {}, Service: service = {}, Checks }: Entry, separator: string): Labels {
   const port = service.Port ?? 0
   // a service may have an address other than its node's

@@ -40,6 +40,7 @@ function open(options: DnsDiscovery, config: string, ports: DiscoveryPorts): Mec
         metrics.dnsLookups.inc()
         try {
           const targets = await targetsOf(resolver, name, options)
+          // null clears the problem that status pages show for this name.
           trouble(name, null)
           return { source: name, targets, labels: [] }
         } catch (thrown) {

@@ -82,7 +82,10 @@ function open(options: DockerDiscovery, config: string, ports: DiscoveryPorts): 
   })
 }
 
-/** The container's networks, or those of the container whose network it shares. */
+/**
+ * The container's networks, or those of the container whose network it shares. With `firstOnly`, only the one whose
+ * name sorts first.
+ */
 function networksOf(container: Container, byId: ReadonlyMap<string, Container>, firstOnly: boolean): Endpoint[] {
   let at: Container | undefined = container
   const seen = new Set<Container>()
@@ -95,6 +98,7 @@ function networksOf(container: Container, byId: ReadonlyMap<string, Container>, 
         .sort(([a], [b]) => (a < b ? -1 : 1))
       return known.slice(0, firstOnly ? 1 : undefined).map(([, network]) => network)
     }
+    // The network mode `container:ID` names the container whose network is shared.
     at = byId.get(/^container:(.*)$/.exec(at.HostConfig?.NetworkMode ?? '')?.[1] ?? '')
   }
   return []

@@ -116,6 +116,7 @@ const taskMeta = (task: Task): Meta => ({
 
 function open(options: DockerSwarmDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const engine = new DockerEngine(options)
+  // Each role is the name of the function below that finds its targets.
   const find = { nodes, services, tasks }[options.role]
   return pollingApi({ ...options, http: engineHttp(options) }, config, ports, (api) => find(engine, api, options))
 }
@@ -182,6 +183,7 @@ async function tasks(engine: DockerEngine, api: Api, { filters, port }: DockerSw
     }
     const at = (ip: string, { PublishedPort = 0, PublishMode }: Port, more: Meta = {}): Labels =>
       targetLabels(prefix, hostPort(ip, PublishedPort), common, more, { task_port_publish_mode: PublishMode })
+    // A task has targets for the ports that it publishes on its node, and for each of its addresses in networks.
     const onNode = tcp(task.Status?.PortStatus?.Ports).map((one) => at(node?.Status?.Addr ?? '', one))
     const inNetworks = (task.NetworksAttachments ?? []).flatMap(({ Network, Addresses }) => {
       const network = networks.get(Network?.ID ?? '') ?? {}

@@ -112,6 +112,7 @@ function targetOf(instance: Xml, { owner, region, zones, port }: TargetContext):
   const defaultIpv6 = [...primary, ...ipv6].find((address) => address !== '') ?? ''
   const address = text('privateIpAddress') || defaultIpv6
   if (address === '') return []
+  // `listed` joins items as `,a,b,`. An instance in a VPC with no subnets to list gets `,,`, as in Prometheus.
   const tags = xmlTags(instance.get('tagSet').all('item'), 'key', 'value')
   return [
     targetLabels('__meta_ec2_', hostPort(address, port), tagged('tag_', tags), {

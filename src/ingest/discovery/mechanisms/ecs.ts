@@ -79,6 +79,7 @@ function open(options: EcsDiscovery, config: string, ports: DiscoveryPorts): Mec
     const region = await account.region(api)
     const { list, describe } = ecsApi(api, account, options)
     const arns = options.clusters.length > 0 ? options.clusters : await list('ListClusters', 'clusterArns', {})
+    // The number in each call of `describe` is the most ARNs that ECS accepts in one such request.
     const clusters = await describe<Cluster>('DescribeClusters', 'clusters', arns, 100, withTags)
     const missing = options.clusters.find(
       (name) => !clusters.some(({ clusterArn, clusterName }) => [clusterArn, clusterName].includes(name)),
@@ -148,7 +149,10 @@ function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }:
   }
 }
 
-/** Sends a request to EC2, which describes machines and network interfaces. The section's `endpoint` does not apply. */
+/**
+ * Sends a request to EC2, which describes machines and network interfaces. The section's `endpoint` does not apply. The
+ * endpoint '' selects AWS' default.
+ */
 function requestEc2(
   api: Api,
   account: AwsAccount,
@@ -223,6 +227,7 @@ function targetOf(
         }
   const address = place['ip_address']
   if (!address) return []
+  // The group of a task that a service started is `service:NAME`.
   const name = /^service:(.*)/s.exec(task.group ?? '')?.[1]
   const service = name === undefined ? undefined : services.get(name)
   return [

@@ -91,8 +91,10 @@ const nodeElements: Elements = {
 function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
   const service = { service: 'elasticache', endpoint: options.endpoint, version: '2015-02-02' }
+  /** The names of the configured caches, by their resource type. */
   const chosen: Readonly<Record<string, string[]>> = { serverlesscache: [], replicationgroup: [] }
   for (const arn of options.clusters) {
+    // arn:partition:elasticache:region:account:kind:name
     const [, , , , , kind = '', name = ''] = arn.split(':')
     if (chosen[kind] !== undefined && name !== '') chosen[kind].push(name)
     else
@@ -105,7 +107,7 @@ function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPor
     const limited = concurrencyLimit(options.requestConcurrency)
     const ask = (action: string, parameters: Readonly<Record<string, string>>): Promise<Xml> =>
       limited(() => requestXml(api, account, service, action, parameters))
-    /** Requests the configured caches, or all if none are configured. */
+    /** Requests the configured caches, or all if none are configured. The name '' requests all. */
     const each = async (kind: string, find: (name: string) => Promise<Xml[]>): Promise<Xml[]> =>
       (await Promise.all((chosen[kind]!.length > 0 ? chosen[kind]! : ['']).map(find))).flat()
     const [caches, cacheClusters] = await Promise.all([
@@ -127,6 +129,7 @@ function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPor
         }),
       ),
     ])
+    /** Requests a cache's tags, and builds its targets. `start` is the prefix of the tags' labels. */
     const withTags = async (
       cache: Xml,
       targetsOf: (cache: Xml, tags: Meta) => Labels[],

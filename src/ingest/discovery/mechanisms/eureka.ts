@@ -46,6 +46,7 @@ const instanceElements: Elements = {
 
 function targetOf(app: string, instance: Xml): Labels {
   const text = (name: string): string => instance.get(name).text
+  /** The labels for a port's number and for whether it is enabled; none if the element is missing. */
   const port = (name: string, element: Xml): Meta =>
     element.exists ? { [name]: Number(element.text), [`${name}_enabled`]: element.attribute('enabled') === 'true' } : {}
   // Prometheus does not decode entities in metadata

@@ -60,7 +60,9 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
    */
   const digests = new Map<string, string>()
   const watches = new Map<string, Watch>()
+  /** Starts the next `round`: the regular one, or a retry. */
   let timer: Timer | null = null
+  /** Runs while a change of a directory waits for further changes. */
   let settle: Timer | null = null
 
   /** Paths that the last scan could not examine. */
@@ -93,6 +95,8 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   const readAll = (emit: (groups: readonly TargetGroup[]) => void): boolean => {
     const started = clock.monotonicMs()
     const out: TargetGroup[] = []
+    // Below, `isShortage` tells whether an error may be temporary, and `trouble(path, null)` clears the problem that
+    // status pages show for a path.
     let isComplete = true
     const unlistedBefore = unlisted
     unlisted = new Set()
@@ -178,6 +182,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
           if (!readAll(emit)) retry()
         })
       }
+      /** Renews the watches, reads all files, and schedules the next round. */
       const round = (): void => {
         timer = clock.after(options.refreshIntervalMs, round)
         isRetrying = false
@@ -199,7 +204,10 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
 const isAtOrBelow = (path: string, top: string): boolean =>
   top === '.' || top === '/' || `${path}/`.startsWith(`${top}/`)
 
-/** Empty groups, which remove the groups that a file no longer contains. */
+/**
+ * Empty groups, which remove the groups that a file no longer contains. They have the indexes `from` up to, but not
+ * including, `to`.
+ */
 function removed(path: string, from: number, to: number): TargetGroup[] {
   return Array.from({ length: Math.max(0, to - from) }, (_, i) => ({
     source: `${path}:${from + i}`,

@@ -24,6 +24,7 @@ export const httpDiscovery = { ...section, open }
 function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const client = ports.http.client(options.http)
   const shown = redactUrl(options.url) // without secrets, because all users see labels and sources
+  /** The number of groups in the last response. */
   let before = 0
   const refresh = async (signal: AbortSignal): Promise<readonly TargetGroup[]> => {
     try {
@@ -50,6 +51,7 @@ function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Me
         labels: withLabel(group.labels, '__meta_url', shown),
       }))
       const found: TargetGroup[] = [...groups]
+      // Empty groups remove those that the response no longer has.
       for (let i = groups.length; i < before; i++) found.push({ source: `${shown}:${i}`, targets: [], labels: [] })
       before = groups.length
       return found

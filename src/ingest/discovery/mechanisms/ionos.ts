@@ -48,6 +48,7 @@ type Server = Readonly<{
 }>
 type ApiResponse = Readonly<{ id?: string; items?: readonly Server[] | null }>
 
+/** The number of servers that one request asks for. */
 const pageServers = 1000
 
 const serverMeta = (server: Server): Meta => ({
@@ -77,7 +78,7 @@ function open(options: IonosDiscovery, config: string, ports: DiscoveryPorts): M
   })
 }
 
-/** Empty if the server has no address. */
+/** Empty if the server has no address. `serversId` is the id of the data center's list of servers. */
 function targetOf(server: Server, serversId: string | undefined, port: number): Labels[] {
   const byNic: Record<string, string[]> = {}
   let ips: string[] = []
@@ -89,6 +90,7 @@ function targetOf(server: Server, serversId: string | undefined, port: number): 
     byNic[name] = [...(nic.ips ?? []), ...(byNic[name] ?? [])]
   }
   if (ips.length === 0) return []
+  // `listed` joins addresses as `,a,b,`. An interface without addresses gets `,,`, as in Prometheus.
   const nicIps = Object.fromEntries(Object.entries(byNic).map(([name, of]) => [name, listed(of) || ',,']))
   return [
     targetLabels('__meta_ionos_server_', hostPort(ips[0]!, port), keyed('nic_ip_', nicIps), serverMeta(server), {

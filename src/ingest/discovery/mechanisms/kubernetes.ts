@@ -6,6 +6,8 @@
 // A group may contain labels of other objects: a pod's group those of its node, an endpoint's those of its pod and of
 // the pod's deployment. So the references between objects are tracked, and a change propagates to all objects that
 // refer to the changed one, until it reaches those that have targets.
+// A collection is the watched copy of all objects of one kind. An object's key is `namespace/name`, or only its name if
+// its kind has no namespaces.
 import type { Labels } from '../../../core/model/labels.ts'
 import { addTo } from '../../../core/base/multi-map.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
@@ -75,12 +77,14 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
   const access = kubernetesAccess(options, ports)
   const { names, ownNamespace } = options.namespaces
   const namespaces = [...new Set(ownNamespace ? [...names, access.ownNamespace] : names)]
+  // The namespaces to watch. '' stands for all of them.
   const everywhere = namespaces.length === 0 ? [''] : namespaces
 
   /** By `kind/namespace`; `kind/` for all namespaces. */
   const collections = new Map<string, Watch<Objects[Kind]>>()
   /** For each object, the objects that refer to it. All are named `kind/key`. */
   const users = new Map<string, Set<string>>()
+  /** The keys of the objects whose groups must be rebuilt. */
   const changed = new WorkQueue(clock, metrics.kubernetes.queue(role))
   /** The number of lists that have neither succeeded nor failed yet. At 0, the first groups are emitted together. */
   let waitingFor = 0
@@ -91,6 +95,7 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
    * its lists are read.
    */
   const unread = new Map<string, number>()
+  /** Whether all lists that the object's group may need have been read. */
   const isKnown = (key: string): boolean => {
     const namespace = key.slice(0, Math.max(0, key.indexOf('/')))
     return !unread.get('') && !unread.get(namespace)
@@ -105,10 +110,12 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
     return collection?.get(key) as Objects[K] | undefined
   }
 
+  /** Queues the groups that an object affects: its own, and those of all objects that refer to it, even indirectly. */
   const touch = (id: string): void => {
     if (id.startsWith(`${role}/`)) changed.add(id.slice(role.length + 1))
     for (const user of users.get(id) ?? []) touch(user)
   }
+  /** Updates `users` for a changed object. `before` is undefined if it is new, and `now` if it was deleted. */
   const link = (kind: Kind, key: string, before: Objects[Kind] | undefined, now: Objects[Kind] | undefined): void => {
     const id = `${kind}/${key}`
     for (const reference of before === undefined ? [] : references(options, kind, before)) {
@@ -120,6 +127,7 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
     }
   }
 
+  /** Rebuilds and emits the queued groups, and ends the wait for the first lists. */
   const flush = (): void => {
     timer?.cancel()
     firstListsTimer?.cancel()
@@ -138,6 +146,7 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
     const selector = options.selectors.find((one) => one.role === kind) ?? { label: '', field: '' }
     waitingFor++
     let isWaited = true
+    /** Called when the list has succeeded or failed. Only the first call counts for `waitingFor`. */
     const waited = (): void => {
       if (isWaited) waitingFor--
       isWaited = false
@@ -216,6 +225,7 @@ function references({ role, attachMetadata: attach }: KubernetesDiscovery, kind:
   return found
 }
 
+/** Each kind of object, whether the section needs it, and whether it is watched once or for each namespace. */
 function watched({
   role,
   attachMetadata: attach,
@@ -235,6 +245,7 @@ function watched({
 
 type Get = <K extends Kind>(kind: K, key: string) => Objects[K] | undefined
 type Group = Pick<TargetGroup, 'labels' | 'targets'>
+/** An empty group, which removes the object's earlier targets. */
 const noGroup: Group = { labels: [], targets: [] }
 
 function groupOf(options: KubernetesDiscovery, key: string, get: Get): Group {
@@ -253,6 +264,7 @@ function groupOf(options: KubernetesDiscovery, key: string, get: Get): Group {
     return found === undefined ? noGroup : endpointsGroup(found, role, options, namespace, get)
   }
   const pod = get('pod', key)
+  // null if nodes are not attached, undefined if they are but the pod's node is unknown.
   const node = pod !== undefined && options.attachMetadata.node ? get('node', pod.node) : null
   // a selector for nodes excludes pods on other nodes
   if (pod === undefined || node === undefined) return noGroup

@@ -71,12 +71,14 @@ function open(options: KumaDiscovery, config: string, ports: DiscoveryPorts): Me
   url.pathname = `${url.pathname.replace(/\/+$/, '')}/v3/discovery:monitoringassignments`
   url.search = `?fetch-timeout=${printDuration(options.fetchTimeoutMs)}`
   const id = options.clientId || ports.hostname
+  /** The last response. Each request repeats its version and nonce, which are '' before the first response. */
   let known: Readonly<{ version: string; nonce: string; targets: readonly Labels[] }> = {
     version: '',
     nonce: '',
     targets: [],
   }
 
+  /** Returns null if nothing has changed. */
   const ask = async (api: Api): Promise<ApiResponse | null> => {
     const question = {
       ...(known.version !== '' && { version_info: known.version }),

@@ -60,7 +60,9 @@ const quietRefreshesMax = 10
 function open(options: LinodeDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   // LINODE_URL works as in Linode's own clients
   const base = `${(ports.environment['LINODE_URL'] || 'https://api.linode.com').replace(/\/+$/, '')}/v4`
+  /** The last targets, when they were last known to be current, and the refreshes since then that found no events. */
   let known: { targets: readonly Labels[]; atMs: number; quiet: number } | null = null
+  /** False once the token has turned out not to permit reading events. */
   let hasEvents = true
   return pollingApi(options, config, ports, async (api) => {
     const nowMs = ports.clock.nowMs()
@@ -117,8 +119,10 @@ async function instances(api: Api, base: string, { region, port, tagSeparator }:
     if ((instance.ipv4 ?? []).length === 0) return []
     const publicIp = own.find((ip) => ip.public === true)
     const privateIp = own.find((ip) => ip.public !== true)
+    // The instance's automatically configured IPv6 address, without its prefix length.
     const slaac = instance.ipv6?.split('/')[0]
     const ipv6 = slaac === undefined ? undefined : ips.get(slaac)
+    /** The reverse DNS name. The text `null` counts as none. */
     const name = (ip: Ip | undefined): string => (ip?.rdns === 'null' ? '' : (ip?.rdns ?? ''))
     const specs = instance.specs ?? {}
     const bytes = (mebibytes = 0): number => mebibytes * 2 ** 20

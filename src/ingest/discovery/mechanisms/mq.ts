@@ -11,6 +11,7 @@ import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
+// Unlike the other AWS sections for clusters, this one has no `port` and no `clusters`.
 const { port: _, clusters: __, ...fields } = clusterFields
 const section = httpSection('mq', {
   goType: 'aws.MQSDConfig',

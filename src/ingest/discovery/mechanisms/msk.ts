@@ -120,6 +120,7 @@ function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mec
 
 function targetsOf(cluster: Cluster, node: Node, port: number): Labels[] {
   const exporters = cluster.provisioned?.openMonitoring?.prometheus
+  /** Undefined, which gives no label, if the cluster has no settings for the exporter. */
   const isOn = (exporter: Exporter | undefined): boolean | undefined => exporter && (exporter.enabledInBroker ?? false)
   const common: Meta = {
     ...clusterMeta(cluster),
@@ -127,6 +128,7 @@ function targetsOf(cluster: Cluster, node: Node, port: number): Labels[] {
     cluster_jmx_exporter_enabled: isOn(exporters?.jmxExporter),
     ...keyed('cluster_tag_', cluster.tags),
   }
+  /** A target for each endpoint. `index` is the name of the label for the endpoint's position in the list. */
   const each = (endpoints: readonly string[] | null | undefined, index: string, meta: Meta): Labels[] =>
     listOf(endpoints).map((host, i) => targetLabels('__meta_msk_', hostPort(host, port), common, meta, { [index]: i }))
   const { brokerNodeInfo: broker, controllerNodeInfo: controller } = node

@@ -107,7 +107,7 @@ const instanceMeta = (instance: Instance): Meta => ({
   image_id: instance.imageId,
 })
 
-/** Oracle accepts about 20 requests per second and user. */
+/** Oracle accepts about 20 requests per second and user. At most this many run at once. */
 const requestsMax = 10
 
 function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
@@ -140,6 +140,7 @@ function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mec
     }
     const compartments = async (root: string): Promise<string[]> => {
       const found = [root]
+      // The loop also visits the compartments that it appends, so it walks the whole tree.
       for (const compartment of found) {
         for (const { id, lifecycleState } of await childrenOf(compartment))
           if (lifecycleState === 'ACTIVE' && !found.includes(id)) found.push(id)
@@ -188,6 +189,7 @@ function targetOf(instance: Instance, vnic: Vnic | null, tenancy: string, port: 
   const ipv6 = (vnic?.ipv6Addresses ?? []).toSorted()
   const address = vnic?.privateIp || vnic?.publicIp || ipv6[0]
   if (!address) return []
+  // Defined tags are grouped in namespaces, and are named `namespace_key`. Only scalar values give labels.
   const tags = Object.entries(instance.definedTags ?? {}).flatMap(([space, values]) =>
     Object.entries(values).flatMap(([key, value]) =>
       ['string', 'number', 'boolean'].includes(typeof value)

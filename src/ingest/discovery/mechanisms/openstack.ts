@@ -122,6 +122,7 @@ async function hypervisors(cloud: Cloud, { port }: OpenstackDiscovery): Promise<
 }
 
 async function instances(cloud: Cloud, { port, allTenants }: OpenstackDiscovery): Promise<Labels[]> {
+  /** The id of the device, such as a server, that each network port belongs to. */
   const devices = new Map(
     (await cloud.list<Readonly<{ id: string; device_id?: string }>>('network', '/v2.0/ports', 'ports')).map((one) => [
       one.id,
@@ -156,6 +157,7 @@ async function instances(cloud: Cloud, { port, allTenants }: OpenstackDiscovery)
     }
     return Object.entries(server.addresses ?? {}).flatMap(([pool, addresses]) =>
       addresses.flatMap(({ addr }) => {
+        // A floating address is no target of its own: it is the `public_ip` of its fixed address.
         if (addr === undefined || isFloating.has(addr)) return []
         const own = { address_pool: pool, private_ip: addr, public_ip: floating.get(`${server.id} ${addr}`) }
         return [targetLabels(prefix, hostPort(addr, port), common, own)]

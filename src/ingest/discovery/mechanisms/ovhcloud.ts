@@ -138,6 +138,7 @@ function open(options: OvhcloudDiscovery, config: string, ports: DiscoveryPorts)
   })
 }
 
+/** The headers that authenticate a GET request. `time` is in seconds, by the server's clock. */
 function signed(options: OvhcloudDiscovery, url: string, time: number): Record<string, string> {
   const { applicationKey, applicationSecret, consumerKey } = options
   const text = [applicationSecret.reveal(), consumerKey.reveal(), 'GET', url, '', time].join('+')
@@ -162,6 +163,7 @@ function addressesOf(list: readonly string[]): Ips {
 }
 
 function targetOf(server: Server, service: OvhcloudDiscovery['service'], ips: Ips): Labels {
+  // A list of data centers is printed as Go does: `[a b]`.
   const meta =
     service === 'vps'
       ? { ...vpsMeta(server), datacenter: `[${(server.model?.datacenter ?? []).join(' ')}]` }

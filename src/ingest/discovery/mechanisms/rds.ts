@@ -21,6 +21,7 @@ export type RdsDiscovery = OptionsOf<typeof section>
 
 export const rdsDiscovery = { ...section, open }
 
+/** For each label, the XML element with its value. Clusters and instances both have these. */
 const commonElements: Elements = {
   activity_stream_kinesis_stream_name: 'ActivityStreamKinesisStreamName',
   activity_stream_kms_key_id: 'ActivityStreamKmsKeyId',

@@ -123,6 +123,7 @@ const instanceMeta = (server: Instance): Meta => ({
 
 function open(options: ScalewayDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { secretKey, secretKeyFile, http } = options
+  // A header in the format of `http_headers`: its value is the secret, or is read from the file.
   const token = {
     values: [],
     secrets: secretKeyFile === '' ? [secretKey.reveal()] : [],
@@ -160,6 +161,7 @@ async function instances(
     ([, v]) => v !== '',
   )
   const servers = await pages<Instance>(api, `${apiUrl}/instance/v1/zones/${zone}/servers`, 'servers', filters)
+  // The zone `fr-par-1` is in the region `fr-par`.
   const region = zone.replace(/-\d+$/, '')
   // only servers without another address need the addresses of their network cards
   const nics = servers
@@ -195,6 +197,7 @@ async function instances(
   })
 }
 
+/** The targets of the role `baremetal`. */
 async function machines(
   api: Api,
   { apiUrl, zone, port, nameFilter, tagsFilter }: ScalewayDiscovery,

@@ -110,6 +110,7 @@ function targetOf(server: Server, project: string, port: number): Labels[] {
 function withAccount(options: StackitDiscovery, { disk, environment }: DiscoveryPorts): HttpClientOptions {
   const { http, serviceAccountKey, serviceAccountKeyPath, credentialsFilePath } = options
   if (serviceAccountKey.isEmpty && serviceAccountKeyPath === '') return http
+  /** The value itself if it is given, or else the content of the file; '' if neither is. */
   const text = (inline: string, path: string): string => inline || (path === '' ? '' : decodeText(disk.read(path)))
   const { credentials = {} } = parseJson<AccountKey>(
     new TextEncoder().encode(text(serviceAccountKey.reveal(), serviceAccountKeyPath)),

@@ -5,6 +5,7 @@ import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { DiscoverySection, OptionsOf } from '../section.ts'
 import type { Mechanism } from '../mechanism.ts'
 
+// The string is the Go type that Prometheus' error messages name.
 const group = struct('struct { Targets []string "yaml:\\"targets\\""; Labels model.LabelSet "yaml:\\"labels\\"" }', {
   targets: alwaysPrinted(list(text())),
   labels: field(labelSet()),

@@ -60,6 +60,7 @@ const containerMeta = (container: Container): Meta => ({
 
 function open(options: TritonDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { role, endpoint, port, version, groups, dnsSuffix, tls } = options
+  // `groups` are Triton's groups of containers. The role `cn` means compute nodes, whose path has `gz` (global zone).
   const query = groups.length === 0 ? '' : `?groups=${encodeURIComponent(groups.join(','))}`
   const url = `https://${endpoint}:${port}/v${version}/${role === 'cn' ? 'gz/' : ''}discover${query}`
   const http = { followRedirects: true, enableHttp2: false, ...(tls !== null && { tls }) }

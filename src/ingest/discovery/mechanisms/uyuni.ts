@@ -34,6 +34,7 @@ export const uyuniDiscovery = { ...section, open }
 type Value = string | number | boolean | readonly Value[] | { readonly [name: string]: Value }
 type Struct = { readonly [name: string]: Value }
 
+/** The lifetime that is requested for a session. The session is renewed after half of it. */
 const tokenSeconds = 600
 
 function open(options: UyuniDiscovery, config: string, ports: DiscoveryPorts): Mechanism {

@@ -50,6 +50,7 @@ type NerveDiscovery = OptionsOf<typeof nerve>
 export const nerveDiscovery = { ...nerve, open: openNerve }
 
 type Emit = Parameters<Mechanism['start']>[0]
+/** Converts the JSON data of the ZooKeeper node at `path` to a target. */
 type MemberOf = (member: Fields, path: string) => Labels
 
 const retryMs = 1_000
@@ -96,6 +97,10 @@ function zookeeperDiscovery(
     log.error({ discovery: kind, config, err: why }, message)
   }
 
+  /**
+   * A target group for each node that was read. Deleted nodes have null as data, and an empty group removes a target.
+   * `trouble(…, null)` clears a problem on the status pages.
+   */
   const groupsOf = (found: Found): TargetGroup[] =>
     Array.from(found).flatMap(([source, data]) => {
       // A node without data is only a parent of other nodes, not a member.
@@ -116,6 +121,7 @@ function zookeeperDiscovery(
     })
 
   let watched = 0
+  /** Sets this section's share of the gauge of watched nodes, which all sections add to. */
   const watching = (nodes: number): void => {
     metrics.zookeeperWatchers.inc(nodes - watched)
     watched = nodes
@@ -151,6 +157,7 @@ function zookeeperDiscovery(
       for (let found: Found = first; ;) {
         watching(tree.size)
         const groups = groupsOf(found)
+        // A configured path may not exist. `exists` also asks the server to report when it is created.
         for (const path of paths) {
           if (tree.has(path)) trouble(`path ${path}`, null)
           else if (await connection.exists(path)) changed.add(path)
@@ -160,6 +167,7 @@ function zookeeperDiscovery(
         if (changed.size === 0 && !hasEnded) await new Promise<void>((resolve) => (wake = resolve))
         const next = [...changed]
         changed.clear()
+        // Without a change, only the end of the connection can have ended the wait. `ended` gives the reason.
         if (next.length === 0) throw await connection.ended
         found = await tree.read(next)
       }
@@ -199,6 +207,7 @@ const endpointOf = (fields: Fields) => ({ host: fields.text('host'), port: field
 class Fields {
   readonly #values: ReadonlyMap<string, unknown>
   readonly #raw: Readonly<Record<string, unknown>>
+  /** @param name the object's name in error messages; '' for the top level. */
   constructor(value: unknown, name: string) {
     const object = value ?? {}
     if (typeof object !== 'object' || Array.isArray(object)) throw wrong(name, 'an object')

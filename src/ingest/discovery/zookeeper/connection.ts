@@ -18,11 +18,15 @@ const errors: Readonly<Record<number, string>> = {
   [-112]: 'session expired',
   [-115]: 'authentication failed',
 }
+/** The error code for a node that does not exist. */
 const noNode = -101
+// −1 and −2 as unsigned 32-bit numbers.
 const notificationNumber = 0xffffffff
 const pingNumber = 0xfffffffe
+/** The longest wait for the TCP connection. */
 const dialMs = 5_000
 
+/** A request that awaits its response. It resolves with null if the node does not exist. */
 type Waiting = Readonly<{
   number: number
   resolve: (response: ByteReader | null) => void
@@ -37,6 +41,7 @@ export class ZookeeperConnection {
   #sessionTimeoutMs = 0
   #lastReceivedMs = 0
   #heartbeat: Timer | null = null
+  /** The number of the last request. */
   #numbers = 0
   #waiting: Waiting[] = []
   #failure: PromhiveError | null = null
@@ -76,6 +81,7 @@ export class ZookeeperConnection {
     return connection
   }
 
+  /** Opens the session, then starts the pings and the reading of responses. */
   async #greet(timeoutMs: number): Promise<void> {
     const hello = new ByteWriter()
     hello.u32be(0) // protocol version
@@ -87,6 +93,7 @@ export class ZookeeperConnection {
     await this.#stream.write(framed(hello))
     const response = await this.#frame()
     if (response === null) throw new PromhiveError('UNAVAILABLE', 'EOF')
+    // Skips the protocol version.
     response.u32be()
     const grantedMs = response.u32be()
     if (grantedMs === 0) throw new PromhiveError('UNAVAILABLE', 'no session was granted')
@@ -155,12 +162,14 @@ export class ZookeeperConnection {
 
   #take(frame: ByteReader): void {
     const number = frame.u32be()
+    // Skips the transaction id. `| 0` makes the error code signed.
     frame.raw(8)
     const error = frame.u32be() | 0
     if (number === pingNumber) return
     if (number === notificationNumber) {
       const kind = frame.u32be()
       frame.u32be() // the state of the session, which is known because the connection is open
+      // The kinds 1 to 4: the node was created, was deleted, its data changed, or its children changed.
       if (kind >= 1 && kind <= 4) this.#onChange(utf8Text(bytesOf(frame)))
       return
     }
@@ -176,6 +185,7 @@ export class ZookeeperConnection {
 
   /** The next frame; null if the server has closed the connection. */
   async #frame(): Promise<ByteReader | null> {
+    // `wanted` is the number of bytes needed: first the 4 of the length, then the whole frame.
     for (let wanted = 4; ;) {
       const size = this.#parts.reduce((sum, { length }) => sum + length, 0)
       if (size >= wanted) {
@@ -206,6 +216,7 @@ export class ZookeeperConnection {
     })
   }
 
+  /** Only builds the error for a lost connection. `#fail` ends the connection. */
   #failed(thrown: unknown): PromhiveError {
     const why = thrown instanceof Error ? thrown.message : String(thrown)
     return new PromhiveError('UNAVAILABLE', `lost ZooKeeper at ${this.#server}: ${why}`, {}, thrown)

@@ -10,10 +10,12 @@ import type { ZookeeperConnection } from './connection.ts'
 /** The data of nodes by path; null for deleted nodes. */
 export type Found = ReadonlyMap<string, Uint8Array | null>
 
+/** The most nodes that are read at once. */
 const readsMax = 100
 
 export class ZookeeperTree {
   readonly #connection: ZookeeperConnection
+  /** For each known node's path, the paths of its children. */
   readonly #children = new Map<string, readonly string[]>()
 
   constructor(connection: ZookeeperConnection) {
@@ -57,6 +59,7 @@ export class ZookeeperTree {
     return children.filter((child) => !this.#children.has(child))
   }
 
+  /** Forgets a node and its descendants, and marks them as deleted in `found`. */
   #forget(path: string, found: Map<string, Uint8Array | null>): void {
     found.set(path, null)
     for (const child of this.#children.get(path) ?? []) this.#forget(child, found)
@@ -64,7 +67,7 @@ export class ZookeeperTree {
   }
 }
 
-/** Parses `host`, `host:port` or `[::1]:port`. */
+/** Parses `host`, `host:port` or `[::1]:port`. The default port is ZooKeeper's 2181. */
 export function serverAddress(server: string): Address {
   const address = server.includes('@') ? null : parseAddress(server, 2181)
   if (address === null || address.host === '')

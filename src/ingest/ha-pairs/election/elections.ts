@@ -10,6 +10,8 @@
 //
 // A pair prefers the server whose last failure is longer ago, and on a tie the server with the lower name. So the pair
 // does not switch back to a server that has just restarted, whose rules are evaluated without the samples it missed.
+// The result is a timeline: a list of terms, which are the ranges of time in which one server, the leader, supplies the
+// target. A site is a hash of the labels that identify a pair, such as `cluster` and `region`.
 import { limits } from '../../../core/base/limits.ts'
 import { TargetElection, type Pair } from './target-election.ts'
 import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
@@ -23,6 +25,7 @@ export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>
  */
 type Progress = { newestMs: number; dueMs: number; failedMs: number }
 
+/** The most partners that are remembered for one server. The oldest is dropped first. */
 const partnersMax = 16
 /** A server whose newest sample is this far behind is not chosen as the first leader of a new target. */
 const behindMsMax = 300_000
@@ -45,7 +48,9 @@ export function electedTargetsMax(headBytes: number): number {
 export class Elections {
   /** Different pairs may have targets with equal labels, and each has its own election. */
   readonly #targets: RecentMap<TargetElection[]>
+  /** By tenant and server: the servers that it competes with. */
   readonly #partners: RecentMap<Set<string>>
+  /** By tenant, site and server. */
   readonly #progress: RecentMap<Progress>
 
   constructor(targetsMax: number = limits.pairTargetsMax) {
@@ -70,6 +75,7 @@ export class Elections {
     })
   }
 
+  /** Gives a target's election access to what all targets of the pair share: failures and the preferred server. */
   #pairOf(claim: Claim): Pair {
     const failedMs = (replica: string): number => this.#progressOf(claim, replica).failedMs
     return {
@@ -95,6 +101,7 @@ export class Elections {
   }
 
   #partnersOf({ tenant }: Claim, replica: string): Set<string> {
+    // The length keeps the key unambiguous, because a server's name may contain any text.
     return this.#partners.get(`${replica.length} ${replica}${tenant}`)
   }
 
@@ -120,6 +127,7 @@ export class Elections {
       add(replica, claim.replica)
       add(claim.replica, replica)
     }
+    // `known` is the receiver's last timeline. A probe is one series of a claim, and its rank is a hash of its labels.
     const earlier = claim.known?.terms.findLast(({ replica }) => replica !== claim.replica)
     if (earlier !== undefined) pairWith(earlier.replica)
     for (const { candidates } of elections)
@@ -135,6 +143,7 @@ export class Elections {
     const pair = [claim.replica, ...this.#partnersOf(claim, claim.replica)]
     const known = elections.find(({ candidates }) => pair.some((replica) => candidates.has(replica)))
     if (known !== undefined) return known
+    // The first leader is the preferred one among the servers that are neither down nor far behind.
     const working = pair.filter((replica) => {
       const { newestMs, dueMs } = this.#progressOf(claim, replica)
       return replica === claim.replica || newestMs > Math.max(dueMs, claim.times[0]! - behindMsMax)

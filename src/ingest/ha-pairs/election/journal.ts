@@ -10,6 +10,9 @@
 // both offsets, and those of the last record apply.
 //
 //   ─ trimmed ─┼─ `base`: announcements and timelines count ─┼─ `floor`: samples count too ─┤ the last record has both offsets
+//
+// Held samples are those of a standby server that are kept in case the elected server fails. A source is one target as
+// one server sends it, and its timeline says which server was elected when. A handle is the number of an open series.
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { SeriesHandle } from '../../../core/model/appender.ts'
 import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
@@ -56,6 +59,7 @@ export class Journal {
   /** The offset of the record that is being built. */
   offset = 1
   readonly #builder = new WriteBatchBuilder()
+  /** The timelines for the record that is being built. */
   #changed: [string, Timeline][] = []
   #base = 1
   #floor = 1
@@ -71,7 +75,9 @@ export class Journal {
   hasFailed = false
   /** By handle: the offset of the record that announces the series; 0 if the series is not open. */
   #announcedAt = new Float64Array(0)
+  /** The size of all records that this run has sealed. */
   #writtenBytes = 0
+  /** The value of `#writtenBytes` above which the log is compacted next. */
   #compactsAtBytes = 0
   /**
    * The range of offsets that holds the copies made by the last compaction. `from` becomes the new base once no sample
@@ -91,10 +97,12 @@ export class Journal {
   async open(log: JournalLog, reopen: (series: Uint8Array) => SeriesHandle): Promise<WriteColumns> {
     this.#log = log
     const from = (this.#base = this.#floor = this.offset = log.end() + 1)
+    // Reads only the last record, whose offsets apply.
     for await (const { base, floor } of this.#read(Math.max(1, log.end()))) {
       this.#base = base
       this.#floor = floor
     }
+    // Only the series that still have samples from `floor` on are opened again.
     const wanted = new Set<number>()
     for await (const { batch } of this.#read(this.#floor)) {
       for (const ref of batch.refs) wanted.add(ref)
@@ -181,6 +189,7 @@ export class Journal {
       base: this.#base,
       floor: this.#floor,
       timelines: this.#changed,
+      // The journal does not need the batch's time of appending, so that is 0.
       batch: this.#builder.encode(0),
     }
     const bytes = new Uint8Array(codec.pack(record))
@@ -226,6 +235,7 @@ export class Journal {
     await this.#log?.close()
   }
 
+  /** Copies the announcements of all open series, and all timelines, to the end of the log. */
   async #compact(): Promise<void> {
     const from = this.offset
     const bytesBefore = this.#writtenBytes
@@ -239,6 +249,11 @@ export class Journal {
     await this.flush()
   }
 
+  /**
+   * Completes a compaction or a recovery: writes all timelines, records the range of the copies, and sets the size at
+   * which to compact again.
+   * @param bytesBefore `#writtenBytes` before the first copy.
+   */
   #endCopies(from: number, bytesBefore: number): void {
     for (const entry of this.#timelines) {
       this.#changed.push(entry)

@@ -1,6 +1,7 @@
 // The appender of the remote-write receiver. When a series is opened, it replaces the replica label by a tag
 // (src/core/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. The samples of
 // tagged series go through an election (pair-writer.ts).
+// A tag is a prefix of the encoded labels that identifies the sending server, but is not part of the series' identity.
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import type { Appender } from '../../../core/model/appender.ts'
 import type { Scope } from '../../../core/model/scope.ts'
@@ -31,7 +32,9 @@ const commonLabels = new ReplicaLabels(['__replica__', 'prometheus_replica'])
 export class PairAppender implements Appender {
   /** The scope of the request whose series are being opened. Tenants have separate elections. */
   scope: Scope | null = null
+  /** Knows the target and the server of each tagged series. */
   readonly #sources: Sources
+  /** Persists the samples that wait for an election. */
   readonly #journal: Journal
   readonly #writer: PairWriter
   readonly #appender: Appender
@@ -39,8 +42,13 @@ export class PairAppender implements Appender {
   readonly #labels: ReplicaLabels
   readonly #tagged = new ByteWriter(1024)
   #isTagging = false
+  /** Whether `onUnexpected` may still be called. */
   #looksForCommon: boolean
 
+  /**
+   * @param heldMax the most samples that may wait for an election.
+   * @param targetsMax the most targets whose results are kept, for each of the two servers.
+   */
   constructor(appender: Appender, options: PairOptions, heldMax: number, targetsMax: number) {
     this.#journal = new Journal(2 * targetsMax)
     this.#sources = new Sources(options.labels)
@@ -78,13 +86,16 @@ export class PairAppender implements Appender {
   }
   open: Appender['open'] = (labels) => this.#appender.open(labels)
   isRefused: Appender['isRefused'] = (handle) => this.#appender.isRefused(handle)
+  // A tagged series is released by the writer, which keeps it open while waiting samples refer to it.
   release: Appender['release'] = (handle) =>
     (this.#sources.of(handle) === null ? this.#appender : this.#writer).release(handle)
   append: Appender['append'] = (batch) => {
+    // Synthetic samples, such as zeros at start times, were added by Promhive and come from no scrape.
     const isElecting = this.#isTagging && batch.origin !== origin.synthetic && this.#options.isElecting()
     return (isElecting ? this.#writer : this.#appender).append(batch)
   }
 
+  /** Restores the samples that were waiting for an election when the previous run ended. */
   resume(log: JournalLog): Promise<void> {
     return this.#writer.resume(log)
   }

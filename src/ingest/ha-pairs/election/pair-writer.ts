@@ -6,6 +6,8 @@
 //
 // A sample is undecided if it is newer than everything that the elected server (the leader) has sent. Such samples are
 // held in memory, usually for a scrape or two, and are written to the journal before they are acknowledged.
+// A source is one target as one server sends it. A claim summarizes a source's samples for the election, which returns
+// a timeline: the terms, or ranges of time, in which each server is elected. The journal is a log on this node's disk.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import {
   Transaction,
@@ -73,6 +75,7 @@ export class PairWriter {
   #polled: Promise<void> = Promise.resolve()
   #advancing: Promise<void> | null = null
   #isClosed = false
+  /** Reused for the samples of a request that have no replica label. */
   readonly #plain = new WriteColumns()
   readonly #sorted: Sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
 
@@ -122,6 +125,7 @@ export class PairWriter {
     if (journal.hasFailed)
       throw new PromhiveError('UNAVAILABLE', 'cannot append: the journal of HA pairs cannot be written')
 
+    // The transaction makes all appends of this request visible to queries together.
     const transaction = batch.transaction?.join() ?? new Transaction()
     const appending = this.#inOrder(this.#elect(sources.claims(paired, false)), (timelines) => {
       const earlier = this.#resolveHeld(timelines, new Set(), transaction)
@@ -155,6 +159,7 @@ export class PairWriter {
     this.#isClosed = true
     await Promise.all([this.#lastStarted, this.#polled])
     await this.#advancing
+    // At the time Infinity, all held samples are overdue.
     await this.#poll(Infinity)
     await this.#advancing
     await this.#deps.journal.close()
@@ -209,6 +214,7 @@ export class PairWriter {
     const nowMs = this.#deps.clock.monotonicMs()
     let source: Source | null = null
     let timeline!: Timeline
+    // The index of the last synthetic zero at a counter's start time. It directly precedes its real sample.
     let lastZero = -Infinity
     for (let i = 0; i < length + histograms.length; i++) {
       const sample = i < length ? null : histograms[i - length]!
@@ -277,6 +283,7 @@ export class PairWriter {
     return held
   }
 
+  /** Holds samples again by sorting them with timelines that have no terms, in which every sample is undecided. */
   #holdAgain(samples: WriteColumns, timelines: ReadonlyMap<Source, Timeline>): void {
     const undecided = new Map(timelines.entries().map(([source, timeline]) => [source, { ...timeline, terms: [] }]))
     this.#sort(samples, undecided, { elected: new WriteColumns(8), standby: new WriteColumns(8) }, 'held')
@@ -355,6 +362,7 @@ export class PairWriter {
     if (this.#held.size + this.#released.length > 0) this.#pollLater()
   }
 
+  /** Lets the journal drop what precedes the oldest sample that is still held or being appended. */
   async #advanceJournal(): Promise<void> {
     const { journal } = this.#deps
     let floor = journal.offset
@@ -363,6 +371,7 @@ export class PairWriter {
     await (journal.hasFailed ? journal.flush() : journal.advance(floor)).catch(() => this.#pollLater()) // requests report the failure
   }
 
+  /** Releases the handles that no held or appending sample refers to. The others return to `#released`. */
   #releaseUnused(handles: readonly SeriesHandle[]): void {
     const { sources, appender, journal } = this.#deps
     const unused = new Set(handles)

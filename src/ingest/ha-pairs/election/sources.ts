@@ -18,6 +18,7 @@ import { upRanks } from './target-election.ts'
 /** `handles` is the number of open series that belong to the source. */
 export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
 
+/** Labels that identify a pair of servers. The hash of their values is the `site` of a source. */
 const siteNames = [
   'cluster',
   'prometheus',
@@ -38,7 +39,7 @@ export class Sources {
   readonly #byKey = new Map<string, Source>()
   readonly #byHandle: (Source | null)[] = []
   readonly #description = new ByteWriter(1024)
-  /** By handle: the rank of the series, a hash of its labels (see `upRanks`). */
+  /** By handle: the rank of the series, a hash of its labels. Only the ranks of `up` are below `upRanks`. */
   #ranks = new Uint32Array(0)
 
   constructor(replicaLabels: readonly string[]) {
@@ -51,6 +52,7 @@ export class Sources {
   }
 
   /**
+   * Assigns a newly opened series to its source. Without a scope, its tenant is ''.
    * @param sent the canonical labels as they were sent, with the replica labels.
    * @param tagged the same labels, with a replica tag in place of the replica labels.
    */
@@ -87,6 +89,8 @@ export class Sources {
   }
 
   #add(handle: SeriesHandle, tagged: Uint8Array, tenant: string, replicaOf: () => string): void {
+    // The labels begin after the replica tag. `high` and `low` are two hashes of the identifying labels, with different
+    // seeds. Together they give the target's number of 52 bits.
     const start = untagged(tagged, 0, tagged.length)
     let site = 0
     let high = 1
@@ -159,6 +163,7 @@ export class Sources {
  * key. The timeline must have at least one term.
  */
 export function reminderOf(key: string, known: Timeline): Claim {
+  // A key is `target replica tenant`, and the tenant may contain spaces.
   const [target, , ...tenant] = key.split(' ')
   const { replica, toMs } = known.terms.at(-1)!
   return {
@@ -174,11 +179,14 @@ export function reminderOf(key: string, known: Timeline): Claim {
   }
 }
 
+/** Collects a claim: the summary of one source's samples for the election. */
 class ClaimDraft {
   readonly source: Source
   readonly #times = new Set<number>()
   #lastMs = NaN
+  /** The time of the newest sample that is not a staleness marker. */
   #sampleMs = -Infinity
+  /** The samples of the series with the lowest rank so far; null if there were only staleness markers. */
   #probe: Probe | null = null
 
   constructor(source: Source) {

@@ -7,6 +7,8 @@
 //     server.
 // A gap between two terms is given to the first server whose backlog has scrapes in it.
 // A step is the target's scrape interval (../timing.ts).
+// A term is a range of time in which one server supplies the target, and `replica` is a server's name. A claim
+// summarizes the samples that one request has of this target from one server.
 import { limits } from '../../../core/base/limits.ts'
 import { coverStepMs, failoverMs, nextShortestMs, nextStepMs, unknownStepMs } from '../timing.ts'
 import { endOf, mergeTerm, termAt, termsMax } from './terms.ts'
@@ -28,7 +30,9 @@ export interface Pair {
  */
 export const upRanks = 2 ** 29
 
+/** The number of ranges of failed scrapes that are remembered. */
 const failuresMax = 8
+/** The most scrape times of one server that wait for a decision. */
 const waitingMax = 1_024
 /** Scrapes that are more steps apart belong to different terms, so that the partner's backlog can fill the gap. */
 const gapSteps = 2.5
@@ -54,6 +58,7 @@ class Candidate {
    * it has seen since then.
    */
   steadyFromMs = -Infinity
+  /** The rank of the series that serves as this server's probe; Infinity before the first. */
   probeRank = Infinity
   probeMs = -Infinity
   /** Whether the scrapes from `sameFromMs` to `probeMs`, the probe's newest sample, all succeeded or all failed. */
@@ -75,11 +80,14 @@ export class TargetElection {
   #leader: string
   /**
    * Terms that were adopted from a receiver may be out of date, so the wait for their leader restarts at this time,
-   * which is that of the next samples. Null until those samples arrive.
+   * which is that of the next samples. Null until those samples arrive. −Infinity if no terms were adopted.
    */
   #resumedMs: number | null = -Infinity
+  /** The estimated step; 0 while it is unknown. */
   #learnedStepMs = 0
+  /** The last distance between two samples of a probe; 0 at first. */
   #distanceMs = 0
+  /** The shortest recent such distance; 0 at first. */
   #shortestMs = 0
 
   /** @param leader need not have sent the target yet. */
@@ -91,6 +99,7 @@ export class TargetElection {
     return this.#learnedStepMs || unknownStepMs
   }
 
+  /** Takes in a claim, changes the leader if necessary, extends the terms, and returns them. */
   claim(claim: Claim, pair: Pair): Timeline {
     // Known terms that lie far in the future come from a wrong clock, and are ignored.
     if (claim.known && endOf(claim.known) < claim.times.at(-1)! + limits.backlogMsMax) this.#adopt(claim.known)
@@ -143,6 +152,7 @@ export class TargetElection {
   }
 
   #noteProbe(replica: string, candidate: Candidate, { rank, times, values }: Probe): void {
+    // A series with a higher rank becomes the probe only if the present one has had no samples for long.
     const hasProbeEnded = times[0]! - candidate.probeMs > 3 * failoverMs(this.#stepMs)
     if (rank > candidate.probeRank && !hasProbeEnded) return
     if (rank !== candidate.probeRank) {
@@ -158,6 +168,7 @@ export class TargetElection {
         this.#distanceMs = distanceMs
       }
       candidate.probeMs = timeMs
+      // Only `up` can show a failed scrape, by the value 0.
       const isUp = rank >= upRanks || values[i] !== 0
       if (isUp !== candidate.isUp || distanceMs === Infinity) {
         candidate.isUp = isUp
@@ -185,6 +196,10 @@ export class TargetElection {
     this.#failures = [...others, failure].slice(-failuresMax)
   }
 
+  /**
+   * Whether `candidate` is far ahead of `endMs`, the end of the last term, or its samples have waited too long for the
+   * leader (`isOverdue`).
+   */
   #hasLeaderFailed({ isOverdue, times }: Claim, candidate: Candidate, endMs: number): boolean {
     if (candidate.sampleMs - Math.max(endMs, this.#resumedMs ?? Infinity) > failoverMs(this.#stepMs)) return true
     // The servers drop a target at different times, and the leader may never see one that exists only briefly
@@ -192,6 +207,10 @@ export class TargetElection {
     return this.#terms.length === 0 || times.at(-1)! - endMs > afterSteps * this.#stepMs
   }
 
+  /**
+   * Whether a server takes over from a leader that has not failed. If only one of them is cut off from the target, the
+   * other is preferred; otherwise the pair decides. The server must also have caught up.
+   */
   #isPreferred(replica: string, candidate: Candidate, endMs: number, pair: Pair): boolean {
     const isLeaderCutOff = this.candidates.get(this.#leader)?.isCutOff ?? false
     if (candidate.isCutOff === isLeaderCutOff ? !pair.prefers(replica, this.#leader) : candidate.isCutOff) return false

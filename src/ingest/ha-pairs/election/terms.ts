@@ -5,9 +5,12 @@
 //   a       ● ● ● ●             ● ● ● ● ●
 //   b        ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
 //   terms   ├─ a ─┤  ├──── b ────┤  ├ a ┤└ undecided, until a sends its next scrape or fails
+//
+// `replica` is the name of a server, and `stepMs` the scrape interval. A backlog is samples that a server sends late.
 import { limits } from '../../../core/base/limits.ts'
 import type { Term, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 
+/** The number of terms that are kept for a target, the newest ones. */
 export const termsMax = 32
 
 export type Role = 'elected' | 'standby' | 'undecided'
@@ -94,6 +97,8 @@ export function placeMarker(
   // Of two scrapes at nearly the same time, the earlier one may have seen the later state
   const isAtEnd = timeMs > current.toMs - stepMs / 2
   if (isAtEnd && next?.replica === replica) return { role: 'elected', timeMs: next.fromMs - 1 }
+  // A marker within a step after its server's term has been succeeded is moved before the succeeding term. `own` is the
+  // term that may be the server's.
   const [own, following] = current.replica === replica ? [current, next!] : [terms[index - 1], current]
   if (own?.replica === replica && timeMs < following.fromMs + stepMs) return { role, timeMs: following.fromMs - 1 }
   return { role: isAtEnd && next === undefined ? 'undecided' : role, timeMs }
