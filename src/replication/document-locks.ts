@@ -1,5 +1,5 @@
-// The locks that one node has granted to saves of documents (documents.ts). A lock's `uid` is its name, `token`
-// identifies the save, and `holder` is the node that runs it.
+// The locks that one node has granted to saves of documents, such as dashboards or rule groups (documents.ts). A lock's
+// `uid` is its name, `token` identifies the save, and `holder` is the node that runs it.
 import type { DocumentLock } from '../../protocols/bus/document-messages.ts'
 import type { NodeId } from '../core/model/ids.ts'
 import type { Clock } from '../core/ports/clock.ts'

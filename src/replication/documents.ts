@@ -48,6 +48,7 @@ const pollEveryMs = 30_000
 const pollSoonMs = 2_000
 const deadlineMs = 5_000
 const pullDeadlineMs = 15_000
+/** How long a save waits for one node's lock while another save holds it. */
 const lockWaitMs = 10_000
 const lockRetryMs = 50
 

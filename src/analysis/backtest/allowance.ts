@@ -1,11 +1,12 @@
-// The budget of time and memory for one backtest. A backtest runs on the main thread of a server, so this also makes it
-// pause for other work.
+// The budget of time and memory for one backtest, which replays alerting rules over past samples. A backtest runs on
+// the main thread of a server, so this also makes it pause for other work.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { nextTurn } from '../../core/ports/node/turn.ts'
 
+/** How long a backtest runs before `pace` lets other work run. */
 const sliceMs = 5
 /** Work that cannot pause, such as the templates of one evaluation, is given up after this time. */
 const blockingMsMax = 2_000
@@ -22,8 +23,10 @@ export class Allowance {
   readonly #timeoutMs: number
   readonly #signal: Cancellation
   readonly #startedMs: number
+  /** When the backtest last continued after a pause, on the monotonic clock. */
   #resumedMs: number
   #periods = 0
+  /** The characters of all labels and annotations that `keepText` has counted. */
   #text = 0
 
   constructor(timeoutMs: number, monotonicMs: () => number, signal: Cancellation) {

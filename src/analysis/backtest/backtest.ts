@@ -54,6 +54,7 @@ export type BacktestOptions = Readonly<{
   routing: Result<Omit<Routing, 'relabel'> & Readonly<{ relabel?: Relabel | null }>>
   /** Only alerts within it are routed, because routes for other labels may be those of other tenants. */
   scope?: Scope | undefined
+  /** Limits the evaluations of all rules together. */
   evaluationsMax: number
 }>
 
@@ -98,6 +99,7 @@ export async function backtest(
   }
   for (const text of coverage.lateWarnings()) warnings.push(text)
 
+  // `unrecorded` has the selectors that lack samples only because their recording rule has not run
   const replayed = { startMs, endMs, rules, unrecorded: [...coverage.unrecorded] }
   const { value: routing, problem } = options.routing
   if (problem !== null)
@@ -111,7 +113,7 @@ export async function backtest(
   }
 }
 
-/** The alerting rules of a group, with their evaluation times. */
+/** The alerting rules of a group, with their evaluation times (`slots`). */
 export function schedule(
   group: RuleGroup,
   range: Readonly<{ startMs: number; endMs: number }>,

@@ -1,5 +1,5 @@
-// Checks that there are samples for the time of a backtest. Otherwise a misspelt name, a short retention or a new
-// recording rule would make an alerting rule look merely quiet.
+// Checks that there are samples for the time of a backtest, which replays alerting rules over the past. Otherwise a
+// misspelt name, a short retention or a new recording rule would make an alerting rule look merely quiet.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -13,7 +13,9 @@ import { usuallyEmpty } from '../../alerting/rules/selectors/needs.ts'
 import type { Allowance } from './allowance.ts'
 import { instantAt, type Diagnose, type Grid, type Source } from './source.ts'
 
+/** The backtested rules and time range. */
 type Subject = Readonly<{ groups: readonly RuleGroup[]; startMs: number; endMs: number }>
+/** `source` runs a query for up to a given number of series, and `diagnose` explains why a query is empty. */
 type Server = Readonly<{ source: Source; diagnose?: Diagnose; features: PromqlFeatures }>
 /** The first step at which a selector of a rule has samples. */
 type Beginning = Readonly<{ rule: string; selector: string; firstMs: number }>
@@ -143,6 +145,7 @@ export class Coverage {
     const known = this.#firstResults.get(query)
     if (known !== undefined) return known
 
+    // Lets other work run, and throws if the backtest has timed out or was canceled
     await this.#allowance.pace()
     const firstIn = (grid: Grid): Promise<number | undefined> =>
       this.#server.source(`group(${query})`, grid, 1).then(

@@ -1,5 +1,5 @@
-// Posts the alerts of a backtest to a real Alertmanager in virtual time. Its receivers only count, and nothing is
-// opened or sent.
+// Posts the alerts of a backtest (a replay of alerting rules over the past) to a real Alertmanager in virtual time. Its
+// receivers only count, and nothing is opened or sent.
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import type { BacktestNotification, NotificationBacktest } from '../../../protocols/http/backtest.ts'
 import { NotificationStore } from '../../alerting/alertmanager/notification-log.ts'
@@ -33,8 +33,9 @@ export type Routing = Readonly<{
   config: AlertmanagerConfig
   /** If given, these replace the receivers of `config`. */
   receivers?: readonly ReceiverOutline[]
-  /** The configurations that were saved by the API, by their owners. */
+  /** The configurations that were saved by the API, by their owners: a tenant, or '' for none. */
   saved?: ReadonlyMap<string, AlertmanagerConfig>
+  /** The label that names the tenant of an alert, and with it the saved configuration that applies. */
   tenancy?: Tenancy
   /** Where the configuration is from, for users. */
   origin: string
@@ -54,11 +55,15 @@ export type NotificationReplay = Readonly<{
   own: readonly Labels[]
 }>
 
+/** The result lists this many of the earliest notifications. Later ones are only counted. */
 const listedMax = 1_000
 const defaultRetentionMs = 120 * 3_600_000
 const maintenanceMs = 3_600_000
 
-/** The configurations that apply to any of these alerts. */
+/**
+ * The configurations that apply to any of these alerts. The owner null stands for the configuration file.
+ * `effectiveRouting` adds the `tree` of routes and the inhibit rules.
+ */
 export function configsFor(
   alerts: readonly Labels[],
   { config: file, saved = new Map(), tenancy = noTenancy }: Routing,
@@ -75,6 +80,7 @@ export async function replayNotifications(
   allowance: Allowance,
 ): Promise<NotificationBacktest> {
   const { startMs, endMs, routing, own } = replay
+  // As the clock advances, it lets pending promises settle, and `pace` lets the server's other work run
   const clock = simulatedClock(startMs, async () => {
     await afterPromises()
     await allowance.pace()
@@ -94,6 +100,7 @@ export async function replayNotifications(
     clock,
   )
   for (const { config, owner } of configs) alertmanager.apply(config, owner)
+  // Post in the order of time. Each request has the alerts that one rule has sent at one time.
   const due = replay.postings.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
   for (let from = 0, to = 0; from < due.length; from = to) {
     const { atMs, rule } = due[from]!
@@ -107,6 +114,7 @@ export async function replayNotifications(
     )
   }
   await clock.advance(endMs - clock.nowMs())
+  // The receivers to which the backtest's alerts are routed, also those that got no notification
   const reached = configs.flatMap(({ tree, receivers }) => {
     const names = new Set(own.flatMap((labels) => tree.match(labels).map(({ receiver }) => receiver)))
     return Array.from(names, (name) => ({ name, integrations: receivers.get(name)!.map(({ counts }) => counts) }))
@@ -160,7 +168,10 @@ function countingReceivers(
   )
 }
 
-/** An Alertmanager without files, peers and silences. Its timers are virtual, so it needs no closing. */
+/**
+ * An Alertmanager without files, peers and silences. Its timers are virtual, so it needs no closing. A limit of 0 means
+ * none.
+ */
 function openAlertmanager(
   routing: Routing,
   receiversOf: (config: AlertmanagerConfig) => ReadonlyMap<string, readonly Receiver[]>,

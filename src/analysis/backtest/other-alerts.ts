@@ -1,5 +1,6 @@
 // Reconstructs what other rules have sent to the Alertmanager, from the stored series ALERTS. Their alerts affect the
-// notifications of a backtest, because they share groups with its alerts or inhibit them.
+// notifications of a backtest, because they share groups with its alerts or inhibit them. A backtest replays alerting
+// rules over the past. A posting is an alert as a rule has sent it at one time.
 import { matchesAll } from '../../alerting/alertmanager/matching/matchers.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
@@ -27,6 +28,7 @@ type StoredAlert = Readonly<{ series: Labels; sent: Labels; samples: number }>
 
 const storedAlertsMax = 20_000
 const samplesPerQuery = 50_000
+/** The labels that a series of ALERTS has in addition to those of its alert. */
 const seriesLabels: ReadonlySet<string> = new Set(['__name__', 'alertstate'])
 
 /** Returns the postings of the stored alerts that matter, with their labels as sent; null if there are too many. */
@@ -66,8 +68,10 @@ async function relevantAmong(
 ): Promise<StoredAlert[]> {
   const configs = configsFor(own, routing)
   const inhibitRules = configs.flatMap((one) => one.inhibitRules)
+  // A key for each notification group of an alert: the route, and the values by which it groups
   const groupsOf = (labels: Labels): string[] =>
     configs.flatMap(({ tree }) => tree.match(labels)).map((one) => labelsKey([one.id, ...one.groupLabels(labels)]))
+  // A key for each inhibit rule that matches the alert on this side. A source inhibits the targets that share a key.
   const inhibitionsOf = (labels: Labels, side: 'sourceMatchers' | 'targetMatchers'): string[] =>
     inhibitRules.flatMap((rule, i) =>
       matchesAll(rule[side], labels)
@@ -103,6 +107,7 @@ async function sampleTimes(
   allowance: Allowance,
 ): Promise<number[]> {
   const key = labelsKey(alert.series)
+  // Read in ranges that have about `samplesPerQuery` samples each
   const widthMs = Math.ceil((endMs - startMs) / Math.ceil(alert.samples / samplesPerQuery))
   const times: number[] = []
   for (let fromMs = startMs; fromMs < endMs; fromMs += widthMs) {
@@ -123,16 +128,20 @@ async function sampleTimes(
 function* postingsOf(labels: Labels, times: readonly number[], query: OtherAlertsQuery): Generator<Posting> {
   const rule = labelValue(labels, 'alertname')
   const gaps = times.slice(1).map((ms, i) => ms - times[i]!)
+  // The median
   const usualGapMs = Float64Array.from(gaps).sort()[gaps.length >> 1]
   // Few samples may all be from separate incidents, so their gaps say nothing about the interval
   const intervalMs =
     usualGapMs !== undefined && (usualGapMs < query.intervalMs || gaps.length > 2) ? usualGapMs : query.intervalMs
+  // An alert is sent again at the first evaluation after the resend delay
   const resendMs = (Math.floor(query.resendDelayMs / intervalMs) + 1) * intervalMs
+  // `first` and `last` enclose one run of samples in which no evaluation is missing
   for (let first = 0, last = 0; last < times.length; last++) {
     const nextMs = times[last + 1] ?? Infinity
     if (nextMs - times[last]! <= 1.5 * intervalMs) continue
     const startsAtMs = times[first]!
     const endsAtMs = times[last]! + intervalMs
+    // One posting that stays valid beyond the resolution stands for all repetitions of the firing alert
     yield { rule, atMs: startsAtMs, labels, startsAtMs, endsAtMs: endsAtMs + resendMs }
     for (let atMs = endsAtMs; atMs < nextMs && atMs <= endsAtMs + resolvedRetentionMs; atMs += resendMs)
       yield { rule, atMs, labels, startsAtMs, endsAtMs }

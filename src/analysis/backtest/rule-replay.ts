@@ -38,6 +38,7 @@ export type Posting = {
   endsAtMs: number
 }
 
+/** One time in which an alert was active. `firedAtMs` and `endedAtMs` are null until it has fired or ended. */
 type Period = { -readonly [K in keyof AlertPeriod]: AlertPeriod[K] }
 
 /** These limits are lower than for rule files, because everybody with read access may run a backtest. */
@@ -53,7 +54,7 @@ const templateLimits: ExpandLimits = {
 const describedMax = 1_000
 
 export class RuleReplay {
-  /** Sorted by time. */
+  /** What the rule would have sent to the Alertmanager, sorted by time. */
   readonly postings: Posting[] = []
   /**
    * The rule without its annotations. They affect neither state nor routing, and expanding them at every evaluation
@@ -65,14 +66,17 @@ export class RuleReplay {
   readonly #rule: ScheduledRule
   readonly #settings: ReplaySettings
   readonly #source: Source
+  /** Limits time and memory. `pace` lets other work run, and `resumed` notes that a wait has ended. */
   readonly #allowance: Allowance
   readonly #evaluation: Omit<AlertEvaluation, 'timeMs'>
+  /** All alerts so far, by the key of their labels. */
   readonly #alerts = new Map<string, Readonly<{ labels: Labels; periods: Period[] }>>()
   /** The current period of each active alert. */
   readonly #active = new Map<Alert, Period>()
   /** The last posting of each firing alert, which `#post` extends. */
   readonly #lastPosting = new Map<Labels, Posting>()
   #evaluations = 0
+  /** The number of periods that have got their value and annotations. */
   #described = 0
   #failures: RuleBacktest['failures'] = null
 
@@ -158,6 +162,7 @@ export class RuleReplay {
       if (period.firedAtMs === null && alert.state === 'firing') fired.push(alert)
       period.firedAtMs = alert.firedAtMs
     }
+    // All periods continue, so none has to be ended
     if (continued === this.#active.size) return fired
     for (const [alert, period] of this.#active) {
       if (alert.state !== 'inactive' && this.alerting.active.get(labelsKey(alert.labels)) === alert) continue
@@ -233,6 +238,7 @@ export class RuleReplay {
       const found = await this.#source(expr, instantAt(timeMs), backtestLimits.seriesMax + 1)
       if (found.length > backtestLimits.seriesMax)
         throw new BacktestRefusal(`a query of more than ${backtestLimits.seriesMax} series`)
+      // The result of an instant query: a step of 0 ms, and one step
       return vectorsOf(found, timeMs, 0, 1)[0]!
     } finally {
       this.#allowance.resumed()

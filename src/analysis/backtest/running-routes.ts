@@ -17,6 +17,7 @@ export async function runningRoutes(
   const { status, body } = await client.request({ ...options, method: 'GET', url, bodyBytesMax: statusBytesMax })
   if (status !== 200) throw new Error(`it responds with status ${status}`)
   const { receivers, ...sections } = outlineOf(decodeJsonText(body))
+  // Parse the routes with receivers that have only a name. JSON is valid YAML, and '' is the name of the file.
   const { config, problems } = parseAlertmanagerConfig(
     JSON.stringify({ ...sections, receivers: receivers.map(({ name }) => ({ name })) }),
     '',
@@ -25,6 +26,7 @@ export async function runningRoutes(
   return { config, receivers }
 }
 
+/** The sections that affect routing. /api/v2/status has the configuration in a field; otherwise the body is it. */
 function outlineOf(body: string): ReturnType<typeof routingOutline> {
   try {
     return routingOutline((JSON.parse(body) as { config?: { original: string } }).config?.original ?? body)

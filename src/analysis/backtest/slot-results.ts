@@ -1,6 +1,6 @@
-// Fetches the result of a rule's expression at each of its evaluation times. An instant query for each would take
-// minutes for a month, so range queries fetch many at once. A range query fails if any of its steps does, and is then
-// divided until the failing steps are known.
+// Fetches the result of a rule's expression at each of its past evaluation times (slots), for a backtest. An instant
+// query for each would take minutes for a month, so range queries fetch many at once. A range query fails if any of its
+// steps does, and is then divided until the failing steps are known.
 import { backtestLimits } from '../../core/base/limits.ts'
 import { failure, success, type Result } from '../../core/base/result.ts'
 import type { Labels } from '../../core/model/labels.ts'
@@ -17,6 +17,9 @@ export type SlotResult = Result<QueryVector>
 
 /** Bounds the size of a response, which is parsed without a pause. */
 const pointsMax = 100_000
+/**
+ * The number of steps in the first query. It grows by the factor `growth` after a success, and shrinks after a failure.
+ */
 const firstSteps = 64
 const stepsMax = 4_096
 const growth = 4
@@ -36,6 +39,7 @@ export async function* slotResults(
     const steps = Math.min(wanted, widest, Math.floor((endMs - startMs) / stepMs) + 1)
     const seriesMax = Math.min(backtestLimits.seriesMax, Math.floor(pointsMax / steps))
     const part = steps === 1 ? instantAt(startMs) : { startMs, endMs: startMs + (steps - 1) * stepMs, stepMs }
+    // Ask for one series more than the limit, to see whether it is exceeded
     const { value: found, problem } = await source(text, part, seriesMax + 1).then(success, (thrown: unknown) =>
       failure(evaluationFailure(thrown)),
     )
@@ -50,6 +54,8 @@ export async function* slotResults(
       )
     yield problem === null ? vectorsOf(found, startMs, stepMs, steps).map(success) : [failure(problem)]
     startMs += steps * stepMs
+    // The step after a failed one is queried alone. Otherwise grow, but only to half of `pointsMax` at this many
+    // series.
     wanted = problem !== null ? 1 : Math.min(steps * growth, Math.floor(pointsMax / 2 / Math.max(1, found.length)))
   }
 }
@@ -58,8 +64,10 @@ const shortened = (text: string): string => (text.length > 100 ? `${text.slice(0
 
 /** Whether a step of a range query may differ from an instant query at its time: `@ end()`, `step()` and the like. */
 function dependsOnRange(expr: Expr): boolean {
+  // Searches the syntax tree of a duration, as JSON, for `step()` or `range()`
   const isRelative = (duration: unknown): boolean => /"kind":"(step|range)"/.test(JSON.stringify(duration))
   return nodesOf(expr).some((node) => {
+    // `isOfQuery` marks functions whose result follows from the query's start, end and step
     if (node.kind === 'call') return traitsOf(node.func).isOfQuery === true
     if (node.kind === 'matrix') return isRelative(node.range)
     if (node.kind !== 'selector' && node.kind !== 'subquery') return false
@@ -70,6 +78,7 @@ function dependsOnRange(expr: Expr): boolean {
 
 /** Turns series over time into a vector for each step. */
 export function vectorsOf(all: readonly Series[], startMs: number, stepMs: number, steps: number): QueryVector[] {
+  // The samples of each step; null for a step without any
   const columns = Array.from({ length: steps }, (): { labels: Labels[]; values: number[] } | null => null)
   for (const { labels, timesMs, values } of all) {
     for (let i = 0; i < timesMs.length; i++) {

@@ -1,4 +1,5 @@
-// How a backtest reads samples: through queries, so that it works alike inside a server and against any Prometheus API.
+// How a backtest, which replays alerting rules over the past, reads samples: through queries, so that it works alike
+// inside a server and against any Prometheus API.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelsFromObject, type Labels } from '../../core/model/labels.ts'
@@ -23,6 +24,7 @@ export type Diagnose = (expr: string, timeMs: number) => Promise<QueryDiagnosis 
 export function evaluationFailure(thrown: unknown): string {
   const isOfQuery =
     thrown instanceof PromhiveError && ['PROMQL_EXECUTION', 'QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code)
+  // A refusal has the code QUERY_LIMIT too, but means that the whole backtest is over a limit
   if (!isOfQuery || thrown instanceof BacktestRefusal) throw thrown
   return thrown.message
 }

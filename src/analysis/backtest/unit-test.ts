@@ -29,6 +29,7 @@ type InputSeries = Readonly<{ labels: Labels; values: readonly (number | null)[]
 
 const seriesMax = 100
 const stepsMax = 6_000
+/** Limits the values of all input series together. */
 const valuesMax = 100_000
 /** Resampled windows may cross the threshold a little later than the stored ones did. */
 const stepsAfter = 4
@@ -52,6 +53,7 @@ export async function unitTest(
   const { stepMs } = rule.slots
   const endMs = firing.atMs - rule.queryOffsetMs
   const planning = { lookbackMs, defaultSubqueryStepMs: stepMs, features: server.features }
+  // A leaf is one selector with the time range that it reads. These cover all evaluations during the rule's `for`.
   const leaves = plan(rule.expression.expr, {
     ...planning,
     startMs: endMs - rule.options.forMs,
@@ -59,6 +61,7 @@ export async function unitTest(
     stepMs,
   }).leaves.map(({ leaf }) => leaf)
   if (leaves.some((leaf) => leaf.endMs > endMs)) throw refusal('the rule reads samples from after its evaluation')
+  // How far before the firing the test needs samples
   const reachMs = leaves.reduce((most, { startMs }) => Math.max(most, endMs - startMs), rule.options.forMs)
   const stepsBefore = Math.ceil(reachMs / stepMs) + 1
   const steps = stepsBefore + 1 + stepsAfter
@@ -69,6 +72,7 @@ export async function unitTest(
   const ofAlert = [...labelPairs(firing.labels)].filter(
     ([name]) => name !== 'alertname' && labelValue(rule.options.labels, name) === '',
   )
+  // The empty alternative also accepts series that lack the label
   const narrowing = ofAlert.map(([name, value]): Matcher => ({ name, kind: '=~', value: `${escapeRegex(value)}|` }))
   const notNarrowed: Matcher[] = []
   for (const more of narrowing.length === 0 ? [notNarrowed] : [narrowing, notNarrowed]) {
@@ -100,7 +104,7 @@ async function inputSeries(selectors: Iterable<string>, grid: Grid, source: Sour
 
 type Planning = Readonly<{ lookbackMs: number; defaultSubqueryStepMs: number; features: PromqlFeatures }>
 
-/** Returns null if the rule does not fire. */
+/** Runs the rule over the resampled series, and returns the text of the test; null if the rule does not fire. */
 async function testOver(
   stored: readonly InputSeries[],
   rule: ScheduledRule,
@@ -114,6 +118,7 @@ async function testOver(
   // Tests start in 1970 unless they name a time, which only newer versions of promtool can read
   const startMs = readsClock(rule) ? grid.startMs : 0
   const slots = { startMs, endMs: startMs + grid.endMs - grid.startMs, stepMs }
+  // The test has the server's external labels and URL only if a template uses them
   const isExternal = [...labels, ...annotations].some((text) => /external(Labels|URL)/i.test(text))
   const { externalLabels } = server.config.global
   const settings = {
@@ -150,6 +155,7 @@ async function testOver(
     alertname,
     exp_alerts: alerts,
   })
+  // The number of samples of each series up to the firing
   const used = Math.floor((firedAtMs - startMs) / sampleMs) + 1
   const test = {
     interval: printDuration(sampleMs),
@@ -167,6 +173,7 @@ async function testOver(
   )
 }
 
+/** Whether the result depends on the absolute time, as with `time()` or `@ 1700000000`. */
 function readsClock({ expression }: ScheduledRule): boolean {
   return nodesOf(expression.expr).some((node) =>
     node.kind === 'call'
@@ -192,6 +199,7 @@ function printValues(values: InputSeries['values']): string {
   return words.join(' ')
 }
 
+/** Runs queries over the test's series. As in the test file, a series gets a staleness marker where a gap begins. */
 function memorySource(
   inputs: readonly InputSeries[],
   { startMs, stepMs }: Grid,

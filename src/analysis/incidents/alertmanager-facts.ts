@@ -1,6 +1,8 @@
 // Adds to the incidents what the embedded Alertmanager knows: the alerts that other programs post, and for all alerts
 // who was notified and what muted them. An incident is the record of one alert from its start to its end. An alert of
-// one of the server's rules identifies its incident by its `origin`, however it was relabelled.
+// one of the server's rules identifies its incident by its `origin`, however it was relabelled. `amend` merges fields
+// into a stored incident, and `setEnd` ends it, or reopens it for null. Methods that return `Steps` are generators,
+// which yield so that other work can run.
 import { detailRanks, type IncidentEnd, type RecordedEvent } from '../../../protocols/bus/incident-records.ts'
 import { isResolved, type Alert } from '../../alerting/alertmanager/alerts/alert.ts'
 import { hasEnded, versionOf } from '../../alerting/alertmanager/alerts/versions.ts'
@@ -20,6 +22,7 @@ import { hasSameCause, keptAnnotations, shortened } from './incident.ts'
 import type { IncidentStore } from './store.ts'
 
 const textCharactersMax = 1_000
+/** How far another clock may be ahead of this node's, and still be trusted. */
 const skewMsMax = 60_000
 const urlCharactersMax = 8_192
 
@@ -96,6 +99,7 @@ export class AlertmanagerFacts {
       note: shortened(acknowledgement?.note ?? silence.comment, textCharactersMax),
       untilMs: silence.endsAtMs,
       updatedMs,
+      // The labels for which the silence lists values. They decide which tenant sees its author and comment.
       named: names.filter((name) => matcherSets.every((set) => listedValues(set, name) !== null)),
     }
     const isSame = (one: RecordedEvent): boolean =>
@@ -106,6 +110,7 @@ export class AlertmanagerFacts {
     this.#add(entry, event, (events) => events.some(isSame))
   }
 
+  /** Records a notification in the incidents of its alerts. Of consecutive equal failures, only the first is kept. */
   *notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): Steps {
     const { receiver, integration, outcome, reason, atMs } = result
     const group = crc32c(utf8Bytes(result.groupKey))
@@ -154,6 +159,7 @@ export class AlertmanagerFacts {
     }
   }
 
+  /** Adds an event to an incident, unless `isKnown` finds it among the recorded ones. */
   #add(entry: IndexEntry, event: RecordedEvent, isKnown: (events: readonly RecordedEvent[]) => boolean): void {
     amend(this.#deps.store, entry, ({ events }) => (isKnown(events) ? null : { events: [event] }))
   }
@@ -169,6 +175,7 @@ export class AlertmanagerFacts {
     const startMs = origin?.beganAtMs ?? origin?.activeAtMs ?? firedMs
     const overlapping = origin?.beganAtMs === undefined ? this.#overlapping(hash, alert, source) : undefined
     const known = overlapping ?? store.index.find(hash, startMs)
+    // The `endMs` of a duplicate is the start of the original incident, which is returned in its place
     if (known !== undefined)
       return known.traits.endReason === 'duplicate' ? store.index.find(hash, known.endMs!) : known
     // Senders repeat resolutions, and one without a start begins at its end
@@ -181,6 +188,7 @@ export class AlertmanagerFacts {
     }
     const tenant = labelValue(labels, tenantLabel())
     const status = nextStatus(undefined, endOf(alert))
+    // `own` marks a change by this node, which is sent to the others
     return store.put({ labels, startMs, source, tenant, firedMs, status, details, ...withoutEvents }, 'own')
   }
 
@@ -193,6 +201,7 @@ export class AlertmanagerFacts {
   #overlapping(hash: string, alert: Alert, source: 'posted' | 'rule'): IndexEntry | undefined {
     const { store, isCurrent } = this.#deps
     const entries = store.index.withLabels(hash)
+    // Go from the newest incident with these labels to the oldest, until one has ended before the overlap
     let found: IndexEntry | undefined
     for (let i = entries.length - 1; i >= 0; i--) {
       const entry = entries[i]!
@@ -225,7 +234,9 @@ function endOf(alert: Alert): IncidentEnd | null {
 
 /**
  * Whether a firing alert reopens its ended incident. An update from before the end does not, because it comes from a
- * node that is behind. The incidents of rules (with a `ruleKey`) are reopened only by their rule.
+ * node that is behind. The incidents of rules (with a `ruleKey`) are reopened only by their rule. The end reason
+ * `unknown` is only a guess, made when an alert was lost, so any update undoes it. `versionOf` orders the updates of an
+ * alert, by their time.
  */
 function mustReopen({ endMs, traits }: IndexEntry, alert: Alert): boolean {
   return endMs !== null && traits.ruleKey === '' && (traits.endReason === 'unknown' || versionOf(alert) > endMs)
@@ -239,6 +250,7 @@ function mustEnd({ endMs, traits }: IndexEntry, { reason }: IncidentEnd): boolea
   return (endMs === null || traits.endReason === 'unknown') && (reason === 'resolved' || traits.ruleKey === '')
 }
 
+/** The labels that external labels and relabelling have added to a rule's alert, or have changed. */
 function addedLabelsOf({ identity, origin }: Alert): Labels {
   if (origin === undefined || origin.labels === identity.labels) return []
   return [...labelPairs(identity.labels)].filter(([name, value]) => labelValue(origin.labels, name) !== value).flat()

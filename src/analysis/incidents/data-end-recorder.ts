@@ -1,5 +1,5 @@
-// Records in an incident that its alert was resolved because its data ended (find-data-end.ts). The samples that show
-// this expire long before the incident does.
+// Records in an incident (the history of one alert) that the alert was resolved only because its series ended, as when
+// a target goes down (find-data-end.ts). The samples that show this expire long before the incident does.
 //
 // A rule keeps a resolved alert for 15 minutes, also over a restart, and reports it after each evaluation. So a check
 // that has failed, was undecided or found no room is repeated without a timer.
@@ -11,6 +11,7 @@ import { findDataEnd, type DataEndSource, type ResolvedAlert } from './find-data
 import type { IndexEntry } from './incident-index.ts'
 import type { IncidentStore } from './store.ts'
 
+/** `need` returns the selectors that must have series for the rule's expression to have a result. */
 type Check = Readonly<{ alert: ResolvedAlert; need: EvaluatedRule['need'] }>
 
 const waitingChecksMax = 2_000
@@ -35,6 +36,7 @@ export class DataEndRecorder {
     let parsed: SeriesNeed | undefined
     const need = (): SeriesNeed => (parsed ??= rule.need())
     for (const latest of rule.alerts) {
+      // If the alert is pending again, `replaced` is the resolved one before it
       const { labels, beganAtMs, seenAtMs, keepFiringSinceMs, resolvedAtMs } = latest.replaced ?? latest
       if (resolvedAtMs === null || this.#waiting.size >= waitingChecksMax) continue
 
@@ -68,6 +70,7 @@ export class DataEndRecorder {
     if (source === null) return
 
     const finding = await findDataEnd(source, alert, need(), this.#store.options.clock.nowMs())
+    // `undecided`: the series have neither a new sample nor a staleness marker yet
     if (finding.kind === 'undecided' || this.#isClosed) return
 
     if (finding.kind === 'dataEnded') amend(this.#store, entry, () => ({ dataEnd: finding.dataEnd }))

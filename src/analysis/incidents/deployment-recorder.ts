@@ -41,7 +41,10 @@ export class DeploymentRecorder {
     this.#tenantLabel = tenantLabel
   }
 
-  /** Runs a round, or joins the running one. Never rejects. The store must have been loaded. */
+  /**
+   * Runs a round, or joins the running one. Never rejects. The store must have been loaded. A round examines up to
+   * `hoursPerRound` hours.
+   */
   update(source: DeploymentSource): Promise<void> {
     return (this.#round ??= this.#runRound(source).finally(() => (this.#round = null)))
   }
@@ -100,6 +103,7 @@ export class DeploymentRecorder {
 
     const endMs = startMs + hourMs
     const entries = this.#firedSince(startMs - marginMs).filter((entry) => entry.startMs < endMs + reachMsMax)
+    // The labels of the incidents' alerts
     const alerts = entries.slice(0, preferredMax).map(({ series }) => labelsToObject(labelsOf(series)))
     // An alert without an instance, such as a watchdog, would prefer all targets
     const isPreferred = (labels: Labels): boolean => {
@@ -117,12 +121,14 @@ export class DeploymentRecorder {
     for (const entry of entries) {
       yield
       const ranges = rangesAround(entry)
+      // An incident of a tenant gets only that tenant's deployments. One without a tenant ('') gets all.
       const { tenant } = entry.traits
       const around = found
         .filter(({ atMs }) => ranges.some(({ startMs, endMs }) => atMs >= startMs && atMs <= endMs))
         .filter(({ labels }) => tenant === '' || labelValue(labels, this.#tenantLabel()) === tenant)
       if (around.length === 0) continue
 
+      // Merge the new deployments into the stored incident. Null leaves it unchanged.
       amend(this.#store, entry, ({ deployments: known = [] }) => {
         const deployments = around.filter((one) => !known.some((other) => isSameEvent(one, other)))
         return deployments.length === 0 ? null : { deployments }

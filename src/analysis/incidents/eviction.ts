@@ -1,6 +1,6 @@
-// Chooses the incidents to evict when the store is too large. The tenants that take the most space lose some. Within
-// such a tenant, the rules that take the most lose their oldest, so a flapping rule pushes out nobody else. Within each
-// rule, the alerts that never fired count as a separate rule.
+// Chooses the incidents (records of one alert from its start to its end) to evict when the store is too large. The
+// tenants that take the most space lose some. Within such a tenant, the rules that take the most lose their oldest, so
+// a flapping rule pushes out nobody else. Within each rule, the alerts that never fired count as a separate rule.
 //
 // The choice is expressed as a "floor" for each group (a tenant or one of its rules): a time such that the group's
 // incidents that ended until then are evicted. Nodes exchange floors and keep the highest. A list of evicted ids would
@@ -13,14 +13,17 @@ import { sizeOf, type IndexEntry, type Traits } from './incident-index.ts'
  */
 const keptPerRule = 10
 
+/** `name` is the alert's name. `firedMs` is null if the alert has not fired, and `endMs` while it is active. */
 export type Evictable = Readonly<{
   traits: Pick<Traits, 'tenant' | 'name'>
   firedMs: number | null
   endMs: number | null
 }>
+/** The floor of each group, by the JSON of its `FloorGroup`. */
 export type Floors = ReadonlyMap<string, number>
 /** The incidents to which a floor applies. Without `name`, these are all of the tenant's. */
 export type FloorGroup = readonly [tenant: string, name?: string, hasFired?: boolean]
+/** The keys of a tenant's group, and of a rule's two groups: its alerts that have fired, and those that have not. */
 type GroupKeys = Readonly<{ tenant: string; fired: string; cleared: string }>
 
 const groupKey = (...group: FloorGroup): string => JSON.stringify(group)
@@ -50,7 +53,7 @@ export function isBelowFloor(incident: Evictable, floors: Floors): boolean {
   )
 }
 
-/** The floors that free at least `excess`, as far as incidents that have ended can. */
+/** The floors that free at least `excess` bytes, as far as incidents that have ended can. */
 export function floorsToFree(entries: readonly IndexEntry[], excess: number): Map<string, number> {
   const floors = new Map<string, number>()
   const ended = entries.filter(({ endMs }) => endMs !== null)
@@ -65,6 +68,7 @@ export function floorsToFree(entries: readonly IndexEntry[], excess: number): Ma
       left -= totalSize(oldest)
     }
     if (left <= 0) continue
+    // The floors of the rules do not free enough, so a floor for the whole tenant frees the rest
     const others = ofTenant.filter((entry) => !isBelowFloor(entry, floors))
     const oldest = oldestOf(others, tenantExcess - totalSize(ofTenant) + totalSize(others), Infinity)
     if (oldest.length > 0) floors.set(groupKey(tenant), oldest.at(-1)!.endMs!)
@@ -87,6 +91,7 @@ function largest(
   )
   let count = 0
   let sum = 0
+  // `level` is the size to which the first `count` groups must shrink. Add groups while the next is above it.
   let level = -Infinity
   while (count < sized.length && sized[count]!.size > level) level = ((sum += sized[count++]!.size) - excess) / count
   return sized.slice(0, count).map(({ key, entries, size }) => [key, entries, size - level])

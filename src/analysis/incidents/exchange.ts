@@ -1,6 +1,6 @@
-// Gives every node of a hive the same incidents. Each change is pushed to the other nodes at once. To make up for lost
-// pushes, nodes also regularly send each other a digest of two or three KiB, and then pull the incidents of
-// the buckets that differ.
+// Gives every node of a hive the same incidents (records of one alert from its start to its end). Each change is pushed
+// to the other nodes at once. To make up for lost pushes, nodes also regularly send each other a digest of two or three
+// KiB, and then pull the incidents of the buckets that differ.
 //
 //   digest ─▶ for each bucket with another sum: pull with the known checksums ─▶ up to 1 MiB of other incidents ─▶ merge ─▶ again
 //
@@ -24,6 +24,7 @@ import type { Steps } from '../../core/base/steps.ts'
 import type { IncidentStore } from './store.ts'
 import type { NodeId } from '../../core/model/ids.ts'
 
+/** The key of the part of a request that carries a pull. */
 const pullKey = 'pull'
 /** A node's peer has this name if the node has an embedded Alertmanager, which is how other nodes learn of that. */
 const nameWithAlertmanager = 'alertmanager'
@@ -33,6 +34,7 @@ const pullTimeoutMs = 10_000
 const receivedBytesMax = 16 << 20
 
 export class IncidentExchange implements GossipedState {
+  /** Names the incidents in messages between nodes. */
   readonly key = 'inc'
   /** Pushes a frame to the other nodes. `HivePeer` replaces this function when it is constructed. */
   broadcast: (data: Uint8Array) => void = () => {}
@@ -55,7 +57,9 @@ export class IncidentExchange implements GossipedState {
     this.#store = store
     this.#hive = hive
 
+    // Nodes of older releases do not know this request
     const request = requestIfSupported(hive, hive.membership, 'incidents')
+    // The transport responds first, and `#withPulled` then answers a pull
     const serve: GossipHive['serve'] = (respond) =>
       hive.serve((received) => this.#withPulled(received, respond(received)))
 
@@ -74,7 +78,8 @@ export class IncidentExchange implements GossipedState {
   }
 
   /**
-   * Whether any responding node has an embedded Alertmanager. A node that shares no incidents is assumed to have one.
+   * Whether any responding node has an embedded Alertmanager. A node that shares no incidents (`absent`) is assumed to
+   * have one.
    */
   get hasAlertmanager(): boolean {
     return (
@@ -87,7 +92,10 @@ export class IncidentExchange implements GossipedState {
     return !this.peer.hasTriedAll || this.#pulling !== null
   }
 
-  /** The state that `peer` sends to other nodes: the bounds and the digest, but no incidents. */
+  /**
+   * The state that `peer` sends to other nodes: the bounds and the digest, but no incidents. The bounds say when
+   * recording began, and which incidents were evicted.
+   */
   encode(): Uint8Array {
     const sinceMs = this.#store.keptSinceMs
     const digest = encodeFrame({

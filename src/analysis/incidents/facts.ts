@@ -13,8 +13,13 @@ export function hashOfLabels(labels: Labels): string {
   return hashes.get(labels) ?? (hashes.set(labels, hashOfTexts(labels)), hashes.get(labels)!)
 }
 
+/** The remaining fields of a record that has no events yet. `isShortened` says whether events were dropped. */
 export const withoutEvents = { addedLabels: [], events: [], isShortened: false } as const
 
+/**
+ * The status that follows that of `entry`, which is undefined for a new incident. The higher version wins a merge.
+ * `end` is null for an active incident. `ruleKey` names the rule that will end it; '' if the Alertmanager will.
+ */
 export function nextStatus(
   entry: IndexEntry | undefined,
   end: IncidentEnd | null,
@@ -33,6 +38,7 @@ export function amend(
 ): void {
   const record = store.read(entry)
   const facts = record && factsOf(record)
+  // `own` marks a change by this node, which is sent to the others. `facts` is null too if the record is unreadable.
   if (facts !== null) store.put({ ...record!, ...facts }, 'own')
 }
 

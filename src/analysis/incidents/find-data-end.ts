@@ -21,13 +21,16 @@ import {
 import { equals } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 
+/** `series` lists the label sets in a range, and `latest` their last samples. A `limit` of 0 means none. */
 export type DataEndSource = Pick<SeriesReads, 'series' | 'latest'> & Readonly<{ lookbackMs: number }>
+/** `seenAtMs` is the last evaluation that confirmed the alert. */
 export type ResolvedAlert = Pick<Alert, 'labels' | 'seenAtMs' | 'keepFiringSinceMs'> &
   Readonly<{ resolvedAtMs: number }>
 
 /** `undecided`: the series have neither a new sample nor a staleness marker yet. */
 export type Finding = Readonly<{ kind: 'recovered' | 'undecided' } | { kind: 'dataEnded'; dataEnd: RecordedDataEnd }>
 
+/** What became of an alert's series. `byMs` is a time by which they had all ended. */
 type SeriesState = Readonly<{ kind: 'continued' | 'undecided' } | { kind: 'ended'; byMs: number }>
 
 /** Limits the series that each storage worker returns for one read. */
@@ -39,7 +42,10 @@ const examples = new WeakMap<Selector, Labels>()
 /** The first evaluation whose result lacked the alert. With `keep_firing_for`, the resolution comes later. */
 const absentMsOf = (alert: ResolvedAlert): number => alert.keepFiringSinceMs ?? alert.resolvedAtMs
 
-/** Rejects if samples cannot be read. */
+/**
+ * Rejects if samples cannot be read. `need` has the selectors that must have series for the rule to have a result,
+ * combined by "all" and "any".
+ */
 export async function findDataEnd(
   source: DataEndSource,
   alert: ResolvedAlert,
@@ -51,6 +57,7 @@ export async function findDataEnd(
   const dataEnds = new Map<SelectorNeed, RecordedDataEnd>()
   let isUndecided = false
   for (const part of selectorNeeds(need)) {
+    // The oldest sample that the last result may have used. `reachMs` covers the selector's range and offset.
     const startMs = lastResultMs - part.reachMs - source.lookbackMs
     const selector = await selectorOfAlert(source, part.matchers, alert, startMs)
     const state = await seriesState(source, selector, alert, nowMs)
@@ -63,6 +70,7 @@ export async function findDataEnd(
     if (lost !== null) dataEnds.set(part, { ...lost, endMs: alert.resolvedAtMs })
   }
 
+  // `unmet` is empty unless the ended selectors are enough to leave the whole expression without a result
   const [dataEnd] = unmet(need, (part) => dataEnds.get(part) ?? null)
   if (dataEnd !== undefined) return { kind: 'dataEnded', dataEnd }
   return { kind: isUndecided ? 'undecided' : 'recovered' }
@@ -143,6 +151,7 @@ async function lostTargets(
   const scraped = latest.filter(({ labels }) => exact.length === 0 || exact.some((up) => labelsEqual(up, labels)))
   if (scraped.some(({ value }) => value !== 0)) return null
 
+  // A target that is still scraped has `up` 0, and is `down`. If there is none, the targets are `gone`.
   const [down] = scraped.map(({ labels }) => labels).sort(compareLabels)
   return {
     cause: down === undefined ? 'gone' : 'down',

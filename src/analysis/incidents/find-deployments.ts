@@ -1,5 +1,6 @@
-// Finds the deployments in a time range, for the record of incidents. A deployment is a change of the `version` label
-// in a target's build metric. The index says which jobs had several versions, so usually no samples are read.
+// Finds the deployments in a time range, for the history of the alerts around them (incidents). A deployment is a
+// change of the `version` label in a target's build metric. The index says which jobs had several versions, so usually
+// no samples are read.
 import type { RecordedDeployment } from '../../../protocols/bus/incident-records.ts'
 import { startMetric, targetEvents, versionMetrics, type RawSeries } from '../../../protocols/http/target-events.ts'
 import {
@@ -19,6 +20,7 @@ import type { SeriesReads } from '../../alerting/rules/selectors/stored-series.t
 import type { SampleSource } from './from-samples.ts'
 import { shortened } from './incident.ts'
 
+/** `series` lists label sets, `latest` their last samples, and `select` all samples. A `limit` of 0 means none. */
 export type DeploymentSource = Pick<SeriesReads, 'series' | 'latest'> & Pick<SampleSource, 'select'>
 export type DeploymentSearch = Readonly<{
   startMs: number
@@ -36,6 +38,7 @@ const textCharactersMax = 500
 /** These describe the build, and would only take space in the record. */
 const buildLabels = new Set(['version', 'revision', 'branch', 'goversion', 'goos', 'goarch', 'tags'])
 
+/** Selects the series of all build metrics. */
 const versions: readonly Matcher[] = [
   { name: metricNameLabel, kind: '=~', value: versionMetrics },
   { name: 'version', kind: '!=', value: '' },
@@ -73,6 +76,7 @@ export async function findDeployments(
     const instances = [...(await instancesAbsentAt(startMs)), ...(await instancesAbsentAt(endMs))]
     if (instances.length === 0) continue
 
+    // `targetEvents` derives the events from `up`, the start time of the process and the build metric
     const metrics = matcherOfValues(metricNameLabel, ['up', startMetric, metricName(first)])
     const samples = await source.select([metrics, ...ofJob, matcherOfValues('instance', instances)], startMs, endMs)
     const events = targetEvents(samples.map(rawSeries), search).filter(({ kind }) => kind === 'deployed')

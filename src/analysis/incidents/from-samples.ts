@@ -83,6 +83,7 @@ export async function incidentsFromSamples(
     joined(runs, gapMs).filter(
       (run) => run.startMs <= range.endMs && (isActive(run) || (run.endMs ?? run.lastMs) >= range.startMs),
     )
+  // The names of the alerts with a run in the range that `isCut` finds cut off by the edge of what has been read
   const alertNamesWith = (isCut: (run: Run) => boolean): string[] => [
     ...new Set(
       [...alerts.values()]
@@ -126,6 +127,7 @@ export async function incidentsFromSamples(
  * without samples, which `joined` attaches to them.
  */
 function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[]): void {
+  // A staleness marker is a special NaN, which only its bits tell from other NaNs
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
   const isFiring = labelValue(labels, 'alertstate') === 'firing'
 
@@ -158,6 +160,10 @@ function joined(runs: readonly Run[], gapMs: number): Run[] {
   return all
 }
 
+/**
+ * A run without a staleness marker ends at its last sample, for an unknown reason. The record is never stored or
+ * merged, so it needs no tenant, version or key of a rule.
+ */
 function recordOf(labels: Labels, { startMs, firedMs, lastMs, endMs }: Run, isActive: boolean): IncidentRecord {
   const end =
     endMs === null ? ({ reason: 'unknown', atMs: lastMs } as const) : ({ reason: 'resolved', atMs: endMs } as const)

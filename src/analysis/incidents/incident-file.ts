@@ -2,13 +2,16 @@
 // the outdated ones. Unlike the other state files, it is never in memory as a whole.
 // Methods throw as the disk does. Only `read` may be called while another one runs.
 //
-// A frame is one encoded incident or other message, with its checksum.
+// An incident is the record of one alert from its start to its end. A frame is one encoded incident or other message,
+// with its checksum.
 import { frameBytesMax, framesIn } from '../../../protocols/bus/incident-records.ts'
 import { byteBatches } from '../../core/base/memory/byte-batches.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { directoryOf, makeDurableDirectory, replaceFileAsync, type Disk, type DiskFile } from '../../core/ports/disk.ts'
 
+/** `load` reads the file in pieces of this size. */
 const pieceBytes = 4 << 20
+/** `replace` writes in batches of this size. */
 const batchBytes = 256 << 10
 
 export class IncidentFile {
@@ -41,6 +44,7 @@ export class IncidentFile {
     let intactBytes = 0
     let end = 0
     for (let start = 0; start < size; start = Math.max(end, start + pieceBytes)) {
+      // `framesIn` skips damage, and returns only frames that begin within the first `pieceBytes`
       for (const { frame, offset } of framesIn(piece.subarray(0, file.read(piece, start)), pieceBytes)) {
         take(frame, start + offset)
         intactBytes += frame.length

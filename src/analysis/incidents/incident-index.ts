@@ -14,11 +14,16 @@ export type IncidentSeries = Readonly<{ hash: string; labelsJson: string; entrie
 export type Traits = Readonly<{
   source: IncidentRecord['source']
   tenant: string
+  /** The name of the alert. */
   name: string
+  /** Grows whenever the incident is ended or reopened. */
   version: number
+  /** Names the rule that will end the incident; '' if the Alertmanager will. */
   ruleKey: string
   endReason: IncidentEnd['reason'] | null
+  /** The rank of the recorded annotations and rule. Those of a higher rank replace them. */
   detailRank: number
+  /** What external labels and alert relabelling have added or changed. */
   addedLabels: Labels
   receivers: readonly string[]
   failedReceivers: readonly string[]
@@ -27,7 +32,9 @@ export type Traits = Readonly<{
 export type IndexEntry = {
   readonly series: IncidentSeries
   readonly startMs: number
+  /** Null if the alert has not fired. */
   firedMs: number | null
+  /** Null while the alert is active. */
   endMs: number | null
   traits: Traits
   checksum: number
@@ -35,12 +42,14 @@ export type IndexEntry = {
    * The position of the incident's frame (its encoding) in the file; invalid while a newer frame is yet to be written.
    */
   offset: number
+  /** The length of the frame. */
   bytes: number
 }
 
 /** A tenant, or one of its rules. */
 type Owner = readonly [tenant: string, name?: string]
 
+/** Incidents fall into buckets by the first byte of the hash of their labels. Nodes compare them by buckets. */
 const bucketCount = 256
 /** Added to the size of each incident, so that the limit of the size also bounds the index. */
 const entryBytes = 256
@@ -59,11 +68,14 @@ export class IncidentIndex {
   /** `size` is the sum of `sizeOf` over all incidents, and `activeSize` over those that have not ended. */
   size = 0
   activeSize = 0
+  /** The length of all incidents' current frames. */
   frameBytes = 0
   /** The incidents that have not ended, by the key of their rule; '' for those that no rule has recorded. */
   readonly active = new Map<string, Set<IndexEntry>>()
+  /** `activeSize` for each `Owner`, by its JSON. */
   readonly #activeSizes = new Map<string, number>()
   readonly #buckets = Array.from({ length: bucketCount }, () => new Map<string, IncidentSeries>())
+  /** The shared `Traits` objects, by their JSON. */
   readonly #traits = new Map<string, Traits>()
 
   entries(): IndexEntry[] {
@@ -149,6 +161,7 @@ export class IncidentIndex {
     }
   }
 
+  /** Adds an entry to the totals and to `active`, or for -1 takes it out of them. */
   #account(entry: IndexEntry, sign: 1 | -1): void {
     const { traits, bytes, endMs } = entry
     this.count += sign

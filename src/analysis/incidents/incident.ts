@@ -30,6 +30,7 @@ export const eventsMax = 100
 const deploymentsMax = { related: 10, elsewhere: 3 }
 const annotationCharactersMax = 4_096
 const allAnnotationsCharactersMax = 16_384
+/** No annotation is shortened to less than this. */
 const sentenceCharacters = 200
 const nameCharactersMax = 200
 
@@ -50,6 +51,7 @@ export const shortened = (text: string, charactersMax: number): string =>
 /** Shortens long annotations, and leaves out the last ones if there are too many. */
 export function keptAnnotations(annotations: Labels): Labels {
   const kept: string[] = []
+  // Names and texts alternate in the array
   const count = annotations.length / 2
   for (let i = 0, room = allAnnotationsCharactersMax; i < count && room > 0; i++) {
     const name = annotations[2 * i]!
@@ -79,14 +81,17 @@ function compareStatuses(a: IncidentStatus, b: IncidentStatus): number {
   )
 }
 
+/** The higher rank wins. Comparing the encoded fields (a row) breaks a tie in the same way on all nodes. */
 const compareDetails = (a: IncidentDetails, b: IncidentDetails): number =>
   a.rank - b.rank || compareText(JSON.stringify(detailsRow(a)), JSON.stringify(detailsRow(b)))
 
+/** A data end says that an alert was resolved only because its series ended. That of the later resolution wins. */
 const compareDataEnds = (a: RecordedDataEnd, b: RecordedDataEnd): number =>
   a.endMs - b.endMs || compareText(JSON.stringify(dataEndRow(a)), JSON.stringify(dataEndRow(b)))
 
 const greater = <T>(a: T, b: T, compare: (a: T, b: T) => number): T => (compare(a, b) >= 0 ? a : b)
 
+/** Removes duplicates, and sorts by time. */
 function mergeEvents(all: readonly RecordedEvent[]): RecordedEvent[] {
   const byText = new Map(all.map((event) => [JSON.stringify(eventRow(event)), event]))
   return [...byText]
@@ -94,7 +99,10 @@ function mergeEvents(all: readonly RecordedEvent[]): RecordedEvent[] {
     .map(([, event]) => event)
 }
 
-/** Keeps the deployments nearest to the incident's start, with separate limits for related targets and for others. */
+/**
+ * Keeps the deployments nearest to the incident's start, with separate limits for related targets and for others. A
+ * deployment is a change of a target's version.
+ */
 function mergeDeployments(
   all: readonly RecordedDeployment[],
   { labels, startMs }: IncidentRecord,
@@ -118,6 +126,7 @@ export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRe
   const events = mergeEvents([...a.events, ...b.events])
   const deployments = [...(a.deployments ?? []), ...(b.deployments ?? [])]
   const dataEnd = a.dataEnd && b.dataEnd ? greater(a.dataEnd, b.dataEnd, compareDataEnds) : (a.dataEnd ?? b.dataEnd)
+  // Remove the excess events from the middle
   const dropped = events.splice(eventsMax / 2, Math.max(0, events.length - eventsMax))
   return {
     labels: a.labels,

@@ -1,4 +1,5 @@
-// An incident as Markdown, with the times, durations and labels in the forms that the tools print.
+// An incident (the history of one alert) as Markdown, with the times, durations and labels in the forms that the tools
+// print.
 import { markdownOf, type Format } from '../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../protocols/http/incidents.ts'
 import type { TimeZone } from '../../core/base/time-zone.ts'
@@ -7,6 +8,7 @@ import { labelsFromObject, printLabels } from '../../core/model/labels.ts'
 import { calendarOf } from '../../alerting/template/time.ts'
 
 function timeText(ms: number, zone: TimeZone): string {
+  // `seconds` is the zone's offset from UTC at that time. `calendarOf` takes nanoseconds.
   const { seconds, name } = zone(ms)
   const { year, month, day, hour, minute, second } = calendarOf(BigInt(Math.floor(ms) + seconds * 1000) * 1_000_000n)
   const pad = (value: number): string => String(value).padStart(2, '0')
@@ -22,6 +24,7 @@ export function incidentMarkdown(incident: Incident, zone: TimeZone, url: string
     duration: roundedDuration,
     labels: (labels) => printLabels(labelsFromObject(labels)),
   }
+  // Deployments are version changes around the incident: of targets related to the alert, or of others
   const { related = [], elsewhere = [] } = Object.groupBy(incident.deployments ?? [], (one) =>
     one.isRelated ? 'related' : 'elsewhere',
   )

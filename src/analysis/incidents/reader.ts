@@ -1,5 +1,6 @@
-// Finds incidents for the API. Recorded ones are in the store, whose index is in memory, so that a list reads only one
-// page from the file. Sampled ones are from before recording began, and are rebuilt from the samples of ALERTS.
+// Finds incidents for the API. An incident is the history of one alert from its start to its end. Recorded ones are in
+// the store, whose index is in memory, so that a list reads only one page from the file. Sampled ones are from before
+// recording began, and are rebuilt from the samples of ALERTS.
 //
 // An index entry's `series` has all incidents with its labels, and its `traits` are the fields for filtering. Its
 // `addedLabels` come from external labels and alert relabelling. "The record" in messages means the store.
@@ -59,6 +60,7 @@ type Position = Readonly<{ startMs: number; series: Readonly<{ hash: string }> }
 
 const latestFirst = (a: Position, b: Position): number =>
   b.startMs - a.startMs || compareText(a.series.hash, b.series.hash)
+/** The warning about evicted incidents names this many alerts. */
 const namesShown = 5
 /** To bound its memory, a page ends early once its labels and annotations exceed both of these lengths. */
 const pageTextMax = { total: 1 << 20, average: 4 << 10 } as const
@@ -95,6 +97,7 @@ export class IncidentReader {
       )
     if (problem !== null)
       this.warnings.push('the record of incidents cannot be written, so a restart loses the latest changes')
+    // The store has dropped updates of these tenants; null stands for all
     if (incompleteTenants.values().some((tenant) => tenant === null || this.#maySeeTenant(tenant)))
       this.warnings.push('some incidents or events were not recorded, because too many were active or waiting')
     if (counts.damaged > 0) this.warnings.push('the record of incidents was damaged, so some may be missing')
@@ -271,6 +274,7 @@ export class IncidentReader {
     }
   }
 
+  /** The recorded and the sampled incidents that match, unsorted. Adds to `warnings` what may be missing. */
   async #find(filter: IncidentFilter): Promise<(IndexEntry | Sampled)[]> {
     const matches = labelTest(filter)
     // Samples do not say who was notified, so they never match a receiver
@@ -333,6 +337,7 @@ export class IncidentReader {
 
     return records.flatMap((record) => {
       const { labels, startMs, firedMs, status } = record
+      // Of a sampled incident's series, only the hash is ever read
       const series = { hash: hashOfTexts(labels), labelsJson: '', entries: [] }
       const incident = { series, startMs, firedMs, endMs: status.end?.atMs ?? null, traits: traitsOf(record), record }
       return filter.states.includes(stateOf(incident)) && this.#recordedInsteadOf(series.hash, record) === undefined
@@ -360,6 +365,7 @@ export class IncidentReader {
     )
   }
 
+  /** `tenant` is '' for incidents without a tenant, which only unrestricted requests may see. */
   #maySeeTenant(tenant: string): boolean {
     const { scope, tenantLabel } = this.#deps
     return scope === null || (tenant !== '' && scope.includes([tenantLabel, tenant]))

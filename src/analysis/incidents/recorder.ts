@@ -23,7 +23,10 @@ export type RecordedAlertmanager = Readonly<{
   silences: Pick<Silences, 'matching' | 'onChange'>
 }>
 
-/** The last slot of each rule that has a record, and whether that is so long ago that its alerts have expired. */
+/**
+ * For each rule that has stored its alerts (its `record`): the scheduled time of its last evaluation (`slotMs`), and
+ * whether that is so long ago that its alerts have expired.
+ */
 export type RuleSlots = () => Iterable<
   Readonly<{ record: EvaluatedRule['record']; slotMs: number; isOutdated: () => boolean }>
 >
@@ -43,6 +46,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   readonly #deps: RecorderDependencies
   readonly #facts: AlertmanagerFacts
   #alertmanager: RecordedAlertmanager | null = null
+  /** Generators that have not started yet. Each does its work only when `#inOrder` runs it. */
   #queue: Steps<unknown>[] = []
   #queuedAlerts = 0
   #running: Promise<void> | null = null
@@ -108,7 +112,9 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   *#review(ruleSlots: RuleSlots | null, hasOtherAlertmanager: boolean): Steps {
     const { store, isCurrent } = this.#deps
     const alertmanager = this.#alertmanager
+    // The incidents of the alerts that the Alertmanager has; null if this node has no Alertmanager
     const confirmed = alertmanager && (yield* this.#facts.received([...alertmanager.alerts()], alertmanager.silences))
+    // The incidents whose end nobody will report, each with the time at which to end it
     const orphans = new Map<IndexEntry, number>()
     const nowMs = store.options.clock.nowMs()
     if (confirmed !== null || !hasOtherAlertmanager)
@@ -122,11 +128,13 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
           for (const entry of store.index.activeOf(key)) orphans.set(entry, slotMs)
         yield
       }
+      // The keys that are left belong to rules that no longer have a record
       for (const key of ruleKeys) for (const entry of store.index.activeOf(key)) orphans.set(entry, nowMs)
     }
     // End only those that were orphans at the previous review too, because an incident may arrive from another node a
     // moment before its alert or the record of its rule
     const before = this.#orphans
+    // Nothing counts as an orphan while the store may lack what other nodes have recorded
     this.#orphans = new Set(isCurrent() ? orphans.keys() : [])
     for (const entry of this.#orphans.intersection(before)) {
       if (entry.endMs === null) setEnd(store, entry, { reason: 'unknown', atMs: orphans.get(entry)! })
@@ -134,6 +142,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
     }
   }
 
+  /** Queues work that refers to this many alerts. A full queue drops it, and notes that for all tenants (null). */
   #enqueue(steps: Steps<unknown>, alerts: number): void {
     if (this.#isClosed) return
     const { store } = this.#deps

@@ -21,10 +21,12 @@ export const ruleKeyOf = ({ id, identity }: EvaluatedRule['record']): string => 
 
 export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLabel: string): Steps {
   const ruleKey = ruleKeyOf(rule.record)
+  // The incidents of the alerts that the rule has now; undefined for one that the store has not kept
   const current = new Set<IndexEntry | undefined>()
-  /** By the hash of a series: the start of its latest incident, which also ends the earlier ones. */
+  /** By the hash of an alert's labels: the start of its latest incident, which also ends the earlier ones. */
   const successors = new Map<string, number>()
   for (const latest of rule.alerts) {
+    // If an alert is pending again, `replaced` is the resolved one before it, which has an incident of its own
     for (const alert of latest.replaced === undefined ? [latest] : [latest.replaced, latest]) {
       const entry = recordAlert(store, alert, { rule, ruleKey, tenantLabel })
       current.add(entry)
@@ -92,6 +94,7 @@ function recordAlert(
     : { rank, annotations: keptAnnotations(alert.annotations), generatorUrl: '', rule: ofRule }
 
   const tenant = labelValue(labels, tenantLabel)
+  // `own` marks a change by this node, which is sent to the others
   return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'own')
 }
 
@@ -102,6 +105,7 @@ function hasOutdatedStatus(
   slotMs: number,
   nowMs: number,
 ): boolean {
+  // An incident with an empty `ruleKey` was begun by the Alertmanager, and the rule must take it over
   if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === ''
   if (traits.endReason === 'duplicate') return false
 

@@ -40,13 +40,15 @@ export type IncidentStoreOptions = Readonly<{
 
 const incompleteTenantsMax = 1_000
 const retryMs = 5_000
+/** While the disk fails, changes beyond this are dropped. */
 const unwrittenBytesMax = 8 << 20
-/** An active incident may grow to this many events even if `#hasRoomFor` fails. */
+/** An active incident may grow to this many events even if active incidents have used up their share of the space. */
 const eventsMin = 3
 /** Eviction visits all incidents, so it frees this part of the limit at once. */
 const evictedShare = 0.05
 /** The file is rewritten when outdated frames take half as much space as the others, and at least this much. */
 const outdatedBytesMin = 1 << 20
+/** The least time between two rewrites. After a failed one, it is `rewriteRetryMs`. */
 const rewritePauseMs = 1_000
 const rewriteRetryMs = 600_000
 
@@ -157,7 +159,7 @@ export class IncidentStore {
 
   /**
    * Merges a partial record into the incident with the same labels and start. Returns its entry, or undefined if it is
-   * not kept.
+   * not kept. `origin` says whether this node or another one made the change. Only its own go to `onChange`.
    */
   put(facts: IncidentRecord, origin: 'own' | 'peer'): IndexEntry | undefined {
     const hash = hashOfTexts(facts.labels)
@@ -249,7 +251,10 @@ export class IncidentStore {
     this.counts.evicted += before - this.index.count
   }
 
-  /** Invalid floors are removed only if a floor applies, which is rare, and the incident is then checked again. */
+  /**
+   * Whether a floor covers the incident. Only then, which is rare, are floors in the future removed and it is checked
+   * again.
+   */
   #isEvicted(incident: Evictable): boolean {
     if (!isBelowFloor(incident, this.floors)) return false
     this.#forgetFutureFloors()
@@ -292,6 +297,7 @@ export class IncidentStore {
     for (const entry of gone) this.#setUnwritten(entry, null)
   }
 
+  /** Sets the frame that waits to be written for an incident; null if none does. */
   #setUnwritten(entry: IndexEntry, frame: Uint8Array | null): void {
     this.#unwrittenBytes += (frame?.length ?? 0) - (this.#unwritten.get(entry)?.length ?? 0)
     if (frame === null) this.#unwritten.delete(entry)

@@ -1,4 +1,5 @@
-// Counts incidents by rule and receiver.
+// Counts incidents by rule and receiver. An incident is the history of one alert. Its `firedMs` is null if the alert
+// has not fired, its `endMs` is null while it is active, and `traits.name` is the alert's name.
 import {
   nightHours,
   shortIncidentMs,
@@ -15,6 +16,7 @@ type Counts = { -readonly [Name in keyof IncidentCounts]-?: number }
 export type Deliveries = Pick<Traits, 'receivers' | 'failedReceivers'>
 export type CountedIncident = Pick<IndexEntry, 'series' | 'startMs' | 'firedMs' | 'endMs' | 'traits'>
 
+/** The summary lists this many rules, those that have paged most often first. */
 const rulesMax = 1_000
 const hourMs = 3_600_000
 const noCounts = (): Counts => ({
@@ -40,6 +42,7 @@ function nightTest(zone: TimeZone): (ms: number) => boolean {
     const day = Math.floor(ms / 24 / hourMs)
     const seconds = offsetOfDay(day) === offsetOfDay(day + 1) ? offsetOfDay(day) : zone(ms).seconds
     const hour = Math.floor((ms + seconds * 1000) / hourMs) % 24
+    // `nightHours` has the hour at which the night begins, and that at which it ends
     return hour >= nightHours[0] || hour < nightHours[1]
   }
 }
@@ -64,6 +67,7 @@ export function* summarize(
 
     const firingMs = firedMs === null ? 0 : Math.max(0, (endMs ?? nowMs) - firedMs)
     const { receivers, failedReceivers } = deliveriesOf(traits)
+    // These three are 0 or 1, so a product means "both"
     const paged = Number(receivers.length > 0)
     const atNight = Number(firedMs !== null && isNight(firedMs))
     const short = Number(firedMs !== null && endMs !== null && firingMs < shortIncidentMs)

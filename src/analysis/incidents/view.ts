@@ -41,6 +41,7 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
     startMs,
     firedMs,
     endMs,
+    // `duplicate` marks an incident that two nodes began for one alert. The API has no such reason.
     endReason: status.end && (status.end.reason === 'duplicate' ? 'unknown' : status.end.reason),
     ...(dataEnd !== null && { dataEnd }),
     receivers: receiversOf(record),
@@ -51,13 +52,17 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
   }
 }
 
-/** Why the alert's data ended; null if it did not, or if the target is outside the request's scope. */
+/**
+ * The lost target, if the alert was resolved only because its series ended. Null otherwise, or if the target is outside
+ * the request's scope. A finding about an earlier resolution of a reopened incident does not count.
+ */
 function dataEndOf({ dataEnd, status: { end } }: IncidentRecord, scope: Scope | null): DataEnd | null {
   if (dataEnd === undefined || end?.reason !== 'resolved' || end.atMs !== dataEnd.endMs) return null
   const { cause, target, hasOtherTargets } = dataEnd
   return scope?.includes(target) === false ? null : { cause, target: labelsToObject(target), hasOtherTargets }
 }
 
+/** Adds the details to the listed fields: the rule, the timeline, and the version changes around it (deployments). */
 export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs: number): Incident {
   const listed = listedIncident(record, scope)
   const { startMs, firedMs, endMs, endReason, dataEnd } = listed
@@ -106,12 +111,16 @@ function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   const { receiver, integration, status, outcome, reason, alerts } = event
   // The error of a notification with several alerts may quote those of another tenant
   const error = scope === null || alerts === 1 ? event.error : ''
+  // A notification that was sent has an error if a plain text had to replace the configured message
   const success = error === '' ? reason : `${reason}, as plain text after: ${error}`
   const detail = outcome === 'failed' ? error : success
   return [{ kind, atMs, receiver, integration, status, outcome, detail, reason, error }]
 }
 
-/** The timeline events for silences. The record has an event for each version of a silence; the last has its end. */
+/**
+ * The timeline events for silences. The record has an event for each version of a silence; the last has its end.
+ * `untilNowMs` is the end of the incident, or the present if it is active.
+ */
 function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, untilNowMs: number): IncidentEvent[] {
   const bySilence = Map.groupBy(
     events.filter((event) => 'silenceId' in event),
@@ -132,7 +141,10 @@ function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, un
   })
 }
 
-/** As in the API of silences, a tenant sees the author and the comment only of silences that name that tenant. */
+/**
+ * As in the API of silences, a tenant sees the author and the comment only of silences that name that tenant. `named`
+ * has the labels for which the silence lists values.
+ */
 function textsOf({ name, note, named }: SilenceEvent, scope: Scope | null): Readonly<{ name: string; note: string }> {
   return (scope?.matchers ?? []).every((matcher) => named.includes(matcher.name))
     ? { name, note }

@@ -42,6 +42,7 @@ export type GroupTestOptions = Readonly<{
   ruleFiles: readonly string[]
   readRuleFile: (file: string) => Readonly<{ groups: readonly RuleGroup[]; problems: readonly ConfigProblem[] }>
   features: PromqlFeatures
+  /** The file's `fuzzy_compare`: neighbouring floats count as equal. */
   fuzzy: boolean
   /** Whether a failure shows the difference between the alerts, instead of both lists. */
   diff: boolean
@@ -91,14 +92,17 @@ export class GroupTest {
     return [...alertTests, ...exprTests].reduce((end, test) => Math.max(end, test.eval_time), 0)
   }
 
+  /** The test's `interval` is 0 if the file does not set it. */
   get #sampleIntervalMs(): number {
     return this.#test.interval === 0 ? this.#options.intervalMs : this.#test.interval
   }
 
+  /** The input series as a `load` command of promqltest, which the storage parses. */
   #script(): string {
     return `load ${printDuration(this.#sampleIntervalMs)}\n${this.#test.input_series.map(({ series, values }) => `  ${series} ${values}\n`).join('')}`
   }
 
+  /** The rule groups in the order of their evaluation. Null if a file has problems, which are added to `#errors`. */
   #loadGroups(storage: RuleTestStorage): GroupState[] | null {
     const { features, readRuleFile, ruleFiles, order, monotonicMs } = this.#options
     const found = new Map<string, RuleGroup>()
@@ -203,6 +207,7 @@ export class GroupTest {
     }
   }
 
+  /** Runs one entry of `promql_expr_test`, and adds a mismatch to `#errors`. */
   async #compareResponse(test: ExprTest, startMs: number, query: QueryFunction): Promise<void> {
     const head = `    expr: ${quote(test.expr)}, time: ${printDuration(test.eval_time)},`
     const got: Sample[] = []
@@ -276,6 +281,7 @@ function written(pairs: Readonly<Record<string, string>>): Labels {
     .flat()
 }
 
+/** `histogram` is the text of a native histogram; '' for a float. */
 type Sample = Readonly<{ labels: Labels; value: number; histogram: string }>
 
 const scratch = new DataView(new ArrayBuffer(8))

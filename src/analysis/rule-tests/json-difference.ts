@@ -5,6 +5,7 @@ import { compareText, quote } from '../../core/model/labels.ts'
 
 export type Shown = string | readonly Shown[] | Readonly<{ [key: string]: Shown }>
 
+/** The terminal's escape sequence that ends a colour. The next three begin red, green and yellow. */
 const end = '\x1b[0m'
 const removed = '\x1b[0;31m'
 const added = '\x1b[0;32m'
@@ -30,7 +31,7 @@ export function jsonDifference(expected: Shown, got: Shown, indent = ''): string
   return enclosed(expected, items, indent, '')
 }
 
-/** Sets the colour again in each line. */
+/** Prints a value that only one side has. Sets the colour again in each line. */
 function print(value: Shown, indent: string, colour: string): string {
   if (typeof value === 'string') return quote(value)
   const inner = `${indent}    `
@@ -41,6 +42,7 @@ function print(value: Shown, indent: string, colour: string): string {
   return enclosed(value, items, indent, colour)
 }
 
+/** Puts each item on its own line, in brackets if `like` is a list, and else in braces. `colour` is '' for none. */
 function enclosed(like: Shown, items: readonly string[], indent: string, colour: string): string {
   const [open, close] = Array.isArray(like) ? '[]' : '{}'
   if (items.length === 0) return `${open}${close}`

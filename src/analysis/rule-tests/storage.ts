@@ -98,15 +98,18 @@ export function parseExpectedHistogram(text: string): Result<Histogram> {
   return histogram === null ? failure(`expected histogram, got ${omitted ? '_' : value}`) : success(histogram)
 }
 
+/** A series with its newest sample. `timeMs` is −Infinity until it has one. */
 type Written = { readonly labels: Labels; timeMs: number; value: number; histogram: Histogram | null }
 
 class TestStorage implements RuleTestStorage, Appender {
   readonly #memory = new MemoryStorage()
+  /** The input series. `next` is the index of the first sample that is not readable yet. */
   readonly #waiting: { readonly written: Written; readonly samples: readonly LoadedSample[]; next: number }[]
   readonly #defaultSubqueryStepMs: number
   readonly #features: PromqlFeatures
   /** The newest sample of each series. New samples must be later. */
   readonly #written = new Map<string, Written>()
+  /** The series that rules have opened, by the number that `open` has returned. */
   readonly #handles = new Map<SeriesHandle, Written>()
   #lastHandle = 0
 
@@ -211,6 +214,7 @@ class TestStorage implements RuleTestStorage, Appender {
       add(batch.handles[i]!, batch.times?.[i] ?? batch.timeMs, batch.values[i]!, null)
     for (const { handle, timeMs, histogram } of batch.histograms ?? []) add(handle, timeMs, histogram.sum, histogram)
     const refused = batch.length + (batch.histograms?.length ?? 0) - appended
+    // All refusals count as out of order. `firstError` has the real reason.
     const counts = {
       outOfOrder: refused,
       duplicate: 0,

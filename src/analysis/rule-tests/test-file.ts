@@ -1,4 +1,5 @@
 // Parses files with unit tests for rules. Every problem has a position. Source: prometheus cmd/promtool/unittest.go.
+// Texts such as `main.series` are the names of promtool's Go types, which error messages quote.
 import { parseRfc3339 } from '../../web/api/prometheus/time-text.ts'
 import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { Reader, bool, duration, field, float, labelSet, list, map, struct, text } from '../../core/schema/schema.ts'

@@ -13,6 +13,7 @@ import { readOnlyDisk } from '../../core/ports/read-only-disk.ts'
 const refusal = (what: string): PromhiveError => new PromhiveError('FORBIDDEN', `cannot ${what}: this is a trial`)
 const refuse = (what: string) => (): Promise<never> => Promise.reject(refusal(what))
 
+/** The ports of a trial's server. Only those under `targets`, for discovery and scrapes, can connect. */
 export function confinedServer(real: ServerOutside, directory: string): Required<ServerOutside> {
   const closed = closedPorts(real, directory)
   return {
@@ -43,6 +44,7 @@ export function confinedAlertmanager(real: AlertmanagerOutside, directory: strin
   }
 }
 
+/** Ports that refuse all use of the network, write only below `directory`, and discard the lines of log files. */
 function closedPorts({ http, disk }: OutsidePorts, directory: string): OutsidePorts {
   return {
     http: withMethods(http, []),
@@ -71,6 +73,7 @@ function withMethods(http: Http, methods: readonly HttpRequest['method'][]): Htt
   }
 }
 
+/** A disk that reads everywhere, but throws on any change outside of `directory`. */
 function writingBelow(disk: Disk, directory: string): Disk {
   const own = (path: string): string => {
     if (!`${path}/`.startsWith(`${directory}/`) || path.split('/').includes('..')) throw refusal(`write ${path}`)
@@ -105,6 +108,7 @@ export function withoutOutputs(loaded: Loaded): Loaded {
   }
 }
 
+/** Removes the scrape jobs that `--skip-job` names. */
 export function withoutJobs(loaded: Loaded, names: readonly string[]): Loaded {
   const scrapeJobs = loaded.config.scrapeJobs.filter(({ options }) => !names.includes(options.jobName))
   return { ...loaded, config: { ...loaded.config, scrapeJobs } }

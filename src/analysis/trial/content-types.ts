@@ -1,4 +1,5 @@
-// Notes which targets respond without a known Content-Type, which Prometheus 2 accepted.
+// Notes which targets respond without a known Content-Type. Prometheus 2 accepted that, and Promhive does not. So a
+// trial, which runs Promhive beside a Prometheus, can explain why such a target is down only in Promhive.
 import type { ActiveTarget } from '../../../protocols/bus/status.ts'
 import { formatOf } from '../../../protocols/exposition/formats.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
@@ -7,6 +8,7 @@ import type { ServerOutside } from '../../core/ports/outside.ts'
 import type { ScrapedTarget } from './comparing/targets.ts'
 
 export class ContentTypes {
+  /** The URLs whose last response had status 200, but no known Content-Type. */
   readonly #urlsWithout = new Set<string>()
 
   /** Wraps the ports, so that the response of each scrape is checked. */
@@ -48,6 +50,7 @@ export class ContentTypes {
 
 function hasKnownType({ headers }: HttpResponse): boolean {
   try {
+    // Throws for an unknown type, because '' gives it no fallback protocol
     formatOf(headers['content-type'] ?? '', '', { hasOpenMetrics2: true })
     return true
   } catch {

@@ -1,4 +1,6 @@
-// Gives the two query engines that a trial compares the same interface: Promhive's (ours) and Prometheus' (theirs).
+// Gives the two query engines that a trial compares the same interface: Promhive's (ours) and Prometheus' (theirs). A
+// trial runs Promhive beside a Prometheus. Both engines return the field `data` of the query API, and take a `stepMs`
+// of 0 as an instant query.
 import { trialPath } from '../../../protocols/http/trial.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { releasePages } from '../../core/base/memory/shared-pages.ts'
@@ -12,6 +14,7 @@ export function ourEngine(
   { isComparison }: Readonly<{ isComparison: boolean }>,
   signal: Cancellation,
 ): Evaluator {
+  // Null leaves a setting at the server's default, and a `limit` of 0 means none
   const defaults = {
     timeoutMs: null,
     limit: 0,
@@ -26,6 +29,7 @@ export function ourEngine(
     const { data } = await (range.stepMs === 0
       ? queries.instant({ ...input, timeMs: range.endMs }, signal)
       : queries.range({ ...input, ...range, asColumns: false }, signal))
+    // `data` is JSON in pages of shared memory, which must be returned after use
     const json = Buffer.concat(data).toString()
     releasePages(data)
     return JSON.parse(json) as unknown

@@ -1,5 +1,5 @@
-// What a trial reports about the alerting of the Prometheus beside it: the rules that cannot fire, the noisiest rules,
-// and the notifications that the trial would have sent.
+// A trial runs Promhive beside a Prometheus. This is what it reports about the alerting of that Prometheus: the rules
+// that cannot fire, the noisiest rules, and the notifications that the trial would have sent.
 import type { EmptySelector, RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { Remark } from '../../../protocols/http/trial.ts'
 import type { Receiver } from '../../alerting/alertmanager/notification.ts'
@@ -20,9 +20,13 @@ const weekMs = 7 * 86_400_000
 const noisiestMax = 10
 const alertNamesMax = 20
 
+/** A rule that cannot fire, with the selectors that keep it from having a result. */
 export type SilentRule = Readonly<{ name: string; query: string; emptySelectors: readonly EmptySelector[] }>
 
-/** Finds the alerting rules that have no result because a selector that they need finds no series. */
+/**
+ * Finds the alerting rules that have no result because a selector that they need finds no series. A rule opts out by
+ * setting `checkAnnotation` to "false".
+ */
 export async function rulesThatCannotFire(
   groups: readonly RuleGroupStatus[],
   stored: StoredSeries,
@@ -64,6 +68,7 @@ export async function rulesThatCannotFire(
   return found
 }
 
+/** The rules that have fired most often in the last week. An incident is one alert from its start to its end. */
 export async function noisiestRules(incidents: IncidentsBackend, nowMs: number): Promise<Remark[]> {
   const filter = {
     startMs: nowMs - weekMs,
@@ -97,6 +102,7 @@ export async function noisiestRules(incidents: IncidentsBackend, nowMs: number):
 export class UnsentNotifications {
   readonly #byReceiver = new Map<string, { count: number; readonly alertNames: Set<string> }>()
 
+  /** Wraps a receiver, so that it counts its notifications instead of sending them. */
   readonly standIn = (receiver: Receiver): Receiver => ({
     ...receiver,
     send: async (notification) => {

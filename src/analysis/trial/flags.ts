@@ -1,4 +1,5 @@
-// Divides the command line of `promhive try` into its own flags, those of `serve` that a trial applies, and the rest.
+// Divides the command line of `promhive try` into its own flags, those of `serve` that a trial applies, and the rest. A
+// trial runs Promhive beside a Prometheus, and must change nothing outside of its own directory.
 import type { FlagSpec } from '../../config/flag-parser.ts'
 import { flagTable, int, text, texts } from '../../config/flag-table.ts'
 import { serveFlagTable, type ServeFlagName } from '../../config/serve-flags.ts'
@@ -48,6 +49,10 @@ const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
 
 /** `word` has the flag together with its value. */
 export type GivenFlag = Readonly<{ name: string; word: string }>
+/**
+ * `own`: flags of `try`. `applied`: harmless flags of `serve`. `switchedOff`: its other flags, which a trial ignores.
+ * `unknown`: flags of neither. `urls`: the words that are no flags.
+ */
 export type TrialArguments = Readonly<
   Record<'own' | 'applied' | 'switchedOff' | 'unknown', GivenFlag[]> & { urls: string[] }
 >
@@ -77,6 +82,7 @@ export function divideArguments(argv: readonly string[]): TrialArguments {
   return divided
 }
 
+/** Finds a flag by its name, its alias, or the `no-` form of a switch. */
 export function specOf(table: readonly FlagSpec[], written: string): FlagSpec | undefined {
   return table.find(
     ({ name, alias, kind }) => name === written || alias === written || (kind === 'bool' && `no-${name}` === written),

@@ -1,5 +1,6 @@
 // Lists the obstacles to a move from Prometheus to Promhive, for a trial's report: flags, settings and parts of
-// dashboards that would not work as before. Flags are named without their values, which may be secret.
+// dashboards that would not work as before. Flags are named without their values, which may be secret. A trial runs
+// Promhive beside that Prometheus, and `PrometheusFacts` are its version, flags and configuration.
 import type { DashboardData } from '../../../protocols/http/dashboards/dashboards.ts'
 import type { Remark } from '../../../protocols/http/trial.ts'
 import { configFeatures, readFeatures } from '../../config/features.ts'
@@ -24,6 +25,7 @@ export function flagObstacles({ flags }: PrometheusFacts, unknown: readonly stri
   const isSet = (name: string): boolean =>
     !/^(|0|0s|0B|false)$/.test(flags[name]!) && flags[name] !== formerDefaults[name]
   const lacking = Object.keys(flags).filter((name) => specOf(serveFlagTable, name) === undefined && isSet(name))
+  // The features that turn on nothing in Promhive
   const features = featuresOf(flags).filter((name) => readFeatures([name]).features.size === 0)
   return [
     ...Array.from(new Set([...lacking, ...unknown]), (name) => ({
@@ -40,6 +42,7 @@ const flagRemedy = (name: string): string =>
 
 export const featuresOf = (flags: PrometheusFacts['flags']): string[] => flags['enable-feature']?.match(/[\w-]+/g) ?? []
 
+/** The problems that Promhive finds in the configuration of Prometheus. Files that it names count as empty. */
 export function settingObstacles({ configYaml, flags }: PrometheusFacts): Remark[] {
   const features = configFeatures(readFeatures(featuresOf(flags)).features)
   const { problems } = parseConfig(configYaml, 'status/config', {
@@ -55,6 +58,7 @@ export function settingObstacles({ configYaml, flags }: PrometheusFacts): Remark
     .map((detail) => ({ name: 'Configuration of Prometheus', detail }))
 }
 
+/** `missing` says what of a dashboard or panel is not applied or drawn; '' if nothing. */
 export function dashboardObstacles({ title, missing, panels }: DashboardData): Remark[] {
   const ofPanels = panels.map((panel) => ({ name: `${title} › ${panel.title || panel.path}`, detail: panel.missing }))
   return [{ name: title, detail: missing }, ...ofPanels].filter(({ detail }) => detail !== '')

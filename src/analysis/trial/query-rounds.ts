@@ -1,5 +1,5 @@
-// Compares the results of all rules and panels, one at a time. A difference stays in the report, even if a later round
-// finds none.
+// For a trial, which runs Promhive beside a Prometheus: compares the results of all rules and panels, one at a time. A
+// difference stays in the report, even if a later round finds none.
 //
 // In a round, the engines of Promhive and Prometheus evaluate each query on the samples of Prometheus. trial.ts repeats
 // the rounds. The verdict `version` is a difference that a change between versions of Prometheus explains. `facts` are
@@ -33,7 +33,9 @@ export type RoundDependencies = Readonly<{
   engines: Engines
   /** Spaces out the comparisons, to limit the load on Prometheus. */
   pace: Pace
+  /** Reloads the trial whenever Prometheus reloads, and has the current `facts`. */
   reloads: Reloads
+  /** Finds the ranges in a rule that are no longer than the interval of their samples. */
   shortRanges: ShortRanges
   /** The time between two rounds. */
   everyMs: number
@@ -45,6 +47,7 @@ export type RoundDependencies = Readonly<{
 type Query = NamedQuery & Readonly<{ rule?: Pick<RuleStatus, 'kind' | 'name'> & Readonly<{ intervalMs: number }> }>
 export type ComparedQuery = Query & Readonly<{ key: string; subject: 'rule' | 'panel' }>
 
+/** The number of steps over which a panel's range query is compared. */
 const panelSteps = 60
 /** A verdict replaces an earlier one unless that weighs more. */
 const weights: Readonly<Record<Verdict, number>> = { unknown: 0, equal: 0, version: 1, different: 2 }
@@ -166,6 +169,7 @@ function keyed(subject: 'rule' | 'panel', queries: readonly Query[]) {
 async function readPanels(timeMs: number, stepMs: number, { dashboards, prometheus }: RoundDependencies) {
   // Grafana aligns its steps too
   const endMs = timeMs - (timeMs % stepMs)
+  // [] lists all dashboards. Those with `isOwn` come with Promhive, and are not compared.
   const listed = await dashboards.list([])
   const obstacles: Remark[] = listed.problems.map(({ file, problem }) => ({ name: file, detail: problem }))
   const queries: NamedQuery[] = []

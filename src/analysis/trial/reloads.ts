@@ -1,5 +1,5 @@
-// Reloads the trial when Prometheus has reloaded or restarted. Watching the files instead would put the trial ahead of
-// Prometheus.
+// A trial runs Promhive beside a Prometheus, with the same files. This reloads the trial when Prometheus has reloaded
+// or restarted. Watching the files instead would put the trial ahead of Prometheus.
 import { messageOf } from '../../core/base/errors.ts'
 import { Serial } from '../../core/base/serial.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -42,6 +42,7 @@ export class Reloads {
   follow(theirRules?: string): Promise<void> {
     return this.#serial.run(async () => {
       const { prometheus, clock } = this.#deps
+      // Prometheus gives '' if the time is unknown, which counts as unchanged
       const loadedAt = (await prometheus.loadedAt()) || this.#loadedAt
       this.#theirRules ??= theirRules
       const rules = theirRules ?? this.#theirRules

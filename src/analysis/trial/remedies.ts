@@ -1,9 +1,13 @@
-// What to do about a difference whose cause the trial does not know.
+// A trial runs Promhive beside a Prometheus, and compares them. This is its advice for a difference of unknown cause.
 import type { Comparison, Subject } from '../../../protocols/http/trial.ts'
 
 const ofResults =
   'Open both results. If no late samples or remote_read of Prometheus explain them, report this as a bug of Promhive.'
 
+/**
+ * By what was compared. `rule` and `panel`: query results. `definition`: a rule's settings. `series`: the number of
+ * series in a target's scrape. `stored`: the label sets in the storages.
+ */
 export const remedies: Readonly<Record<Subject, string>> = {
   rule: ofResults,
   panel: ofResults,

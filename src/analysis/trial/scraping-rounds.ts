@@ -34,13 +34,17 @@ export type ScrapingDependencies = Readonly<{
   ownTargets: () => Promise<readonly ScrapedTarget[]>
   /** The jobs that the trial does not scrape (`--skip-job`). */
   skippedJobs: readonly string[]
+  /** The queries of the rules whose last read of the past has not succeeded. */
   queriesWithoutPast: ReadonlySet<string>
   /** The CPU time and memory of the trial's process. */
   usage: () => ProcessUsage
   clock: Clock
 }>
 
-/** Below 1, because some targets are always coming, going or waiting for their first scrape. */
+/**
+ * The cost is measured only while more than this share of the targets is equal. It is below 1, because some targets are
+ * always coming, going or waiting for their first scrape.
+ */
 const equalTargetsShareMin = 0.98
 
 export class ScrapingRounds {
@@ -52,6 +56,7 @@ export class ScrapingRounds {
   readonly #signal: Cancellation
   readonly #targets = new TargetComparison()
   readonly #alerts = new AlertComparison()
+  /** The latest comparisons of rule definitions and targets. */
   #comparisons: readonly Comparison[] = []
 
   constructor(deps: ScrapingDependencies, reloads: Reloads, signal: Cancellation) {

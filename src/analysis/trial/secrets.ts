@@ -1,5 +1,5 @@
-// Removes secrets from a trial's report. People pass it on, and errors and labels may quote URLs that have a password
-// or a token.
+// Removes secrets from the report of a trial, which compares Promhive with a Prometheus beside it. People pass it on,
+// and errors and labels may quote URLs that have a password or a token.
 import type { Comparison } from '../../../protocols/http/trial.ts'
 import { withoutCredentials } from '../../core/model/net/url.ts'
 
@@ -13,7 +13,10 @@ export function withoutSecrets(text: string): string {
     .replace(bareCredentials, '')
 }
 
-/** A link whose query quotes such a URL leads to the empty query page instead. */
+/**
+ * A link whose query quotes such a URL leads to the empty query page instead. `ours` is the link to Promhive, and
+ * `theirs` that to Prometheus.
+ */
 export function withoutSecretLinks(comparison: Comparison): Comparison {
   const link = decodeURIComponent(comparison.links?.ours ?? '')
   return withoutSecrets(link) === link ? comparison : { ...comparison, links: { ours: 'query', theirs: 'graph' } }

@@ -1,6 +1,7 @@
 // Finds the ranges in a rule that are no longer than the interval of the samples that they read, such as `x[1m]` with
-// an interval of a minute. Such a range has at most one sample, so `rate` is empty and `changes` is 0. Comparing
-// results does not show this: the rule is as quiet as a healthy one.
+// an interval of a minute. Such a range has at most one sample, so `rate` is empty and `changes` is 0. A trial, which
+// compares the results of Promhive and Prometheus, would not show this otherwise: the rule is as quiet as a healthy
+// one.
 //
 // The interval of a subquery or of a recorded metric is known. That of other series is measured in Prometheus, because
 // relabeling, federation and remote write hide which job has produced them.
@@ -78,7 +79,7 @@ export class ShortRanges {
     return [...found.values()]
   }
 
-  /** Null if the range is longer than the interval, or if that is unknown. */
+  /** Describes the interval of the selector's samples. Null if the range is longer than that, or if it is unknown. */
   async #slowSeries({ selector, range }: MatrixSelector, intervals: Intervals): Promise<string | null> {
     const rangeMs = msOf(range)
     const name = exactName(selector.matchers)
@@ -86,6 +87,7 @@ export class ShortRanges {
     if (possibleMs !== undefined && rangeMs <= smallest(possibleMs))
       return `recorded every ${printDuration(smallest(possibleMs))}`
 
+    // No measurement is needed for a range that is longer than any possible interval, or for metrics such as ALERTS
     const longestMs = largest(possibleMs ?? [intervals.longestScrapeMs])
     if (rangeMs > longestMs || usuallyEmpty.has(name)) return null
     const [job, ...others] = await this.#slowJobs(selectorText(selector.matchers), rangeMs, longestMs)
@@ -93,7 +95,10 @@ export class ShortRanges {
     return job === '' ? 'measured' : `measured in the job ${quote(job)}${others.length > 0 ? ' and others' : ''}`
   }
 
-  /** The jobs in which no series of the selector has more than one sample for each length of the range. */
+  /**
+   * The jobs in which no series of the selector has more than one sample for each length of the range. '' stands for
+   * series without a job.
+   */
   async #slowJobs(selector: string, rangeMs: number, longestMs: number): Promise<readonly string[]> {
     const key = `${selector}[${rangeMs}ms]`
     const nowMs = this.#clock.monotonicMs()
@@ -116,6 +121,7 @@ export class ShortRanges {
   }
 }
 
+/** Describes a subquery's step if its range is no longer than that; otherwise null. */
 function slowSteps({ range, step }: Subquery, { evaluationMs }: Intervals): string | null {
   const stepMs = step === null ? evaluationMs : msOf(step)
   return msOf(range) <= stepMs ? `a step of ${printDuration(stepMs)}` : null

@@ -1,6 +1,6 @@
-// Compares the series that a trial has stored with those of the Prometheus beside it: for each instance, and for each
-// selector of a rule or panel. Comparing the engines on the samples of Prometheus is not enough, because a target may
-// expose different metric names to each server.
+// A trial runs Promhive (`ours`, `own`) beside a Prometheus (`theirs`, `other`). This compares the series that they
+// have stored: for each instance, and for each selector of a rule or panel. Comparing the engines on the samples of
+// Prometheus is not enough, because a target may expose different metric names to each server.
 //
 // Each instance and selector has an entry with its own schedule. trial.ts calls `run` periodically, which reads the
 // series of the due entries from both servers. A `SeriesCheck` then gives a verdict, or asks for another check later to
@@ -44,6 +44,7 @@ type Entry = Selection & {
   changes?: MetricChanges
 }
 
+/** The longest regular interval between two checks of an entry. */
 const everyMsMax = 600_000
 /** After this many checks without a verdict, an entry waits at least the regular interval. */
 const quickAttemptsMax = 8
@@ -54,6 +55,7 @@ export class StoredRounds {
   readonly #deps: StoredDependencies
   #instances = new Map<string, Entry>()
   #selectors = new Map<string, Entry>()
+  /** The selectors that each query depends on, by its text. */
   #byQuery = new Map<string, readonly Selector[]>()
   #queries: readonly Readonly<{ query: string }>[] = []
 
@@ -181,6 +183,7 @@ function outcomeOf({ matchers, check: { outcome } }: Entry): Outcome {
   return isDifference(outcome) ? { ...outcome, links: graphLinks(selectorText(matchers)) } : outcome
 }
 
+/** An entry for each selection: its previous one, or a new one that is due at once. */
 function entriesOf(selections: ReadonlyMap<string, Selection>, before: ReadonlyMap<string, Entry>): Map<string, Entry> {
   const create = (selection: Selection): Entry => ({
     ...selection,
@@ -205,10 +208,12 @@ async function instancesOf(
       found.set(instanceKey(other.labels), { name, matchers: instanceMatchers(other.labels) })
 
   const ofTargets = new Set(targets.map((pair) => instanceKey((pair.own ?? pair.other)!.labels)))
+  // An empty `owner` reads the series of all tenants
   const options = { nowMs: Math.floor(clock.nowMs()), lookbackMs: facts.lookbackMs, owner: [], nativeAsClassic: false }
   const stored = new StoredSeries(selectorReads(ownSeries(), signal), options)
   for (const job of await stored.values('job', [])) {
     const instances = await stored.values('instance', [equals('job', job)])
+    // '' stands for the job's series without an instance
     if (await stored.isCurrent([equals('job', job), equals('instance', '')])) instances.push('')
 
     for (const instance of instances) {

@@ -1,4 +1,4 @@
-// Repeats the tasks of a trial, and remembers which of them have failed.
+// Repeats the tasks of a trial (Promhive running beside a Prometheus), and remembers which of them have failed.
 import { backOffMs } from '../../core/base/back-off.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -7,6 +7,7 @@ import type { Clock } from '../../core/ports/clock.ts'
 
 type TaskDependencies = Readonly<{ clock: Clock; random: Pick<Rng, 'next'>; signal: Cancellation }>
 
+/** The wait after the first failure in a row, and the longest wait. */
 const retries = { firstMs: 30_000, maxMs: 3_600_000, quietMs: 0 }
 /** The pause between two runs of a task is at least this many times its duration, up to `restMsMax`. */
 const restFactor = 4
@@ -28,6 +29,8 @@ export class Tasks {
   /**
    * Runs `task` repeatedly, with backoff after failures. Resolves after the first run.
    * @param everyMs Infinity: only until the task succeeds.
+   * @param what names the task, and completes the message "Cannot …".
+   * @param failures the number of failures in a row so far.
    */
   async repeat(what: string, everyMs: number, task: () => Promise<unknown>, failures = 0): Promise<void> {
     const { clock, random, signal } = this.#deps

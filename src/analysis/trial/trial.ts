@@ -71,6 +71,7 @@ export class Trial {
   #grafanaObstacles: readonly Remark[] = []
   #configObstacles: readonly Remark[] = []
   #cannotFire: readonly SilentRule[] = []
+  /** The rules that have fired most often in the last week. */
   #noisiest: readonly Remark[] = []
 
   constructor(deps: TrialDependencies) {
@@ -131,6 +132,7 @@ export class Trial {
 
   report(): TrialReport {
     const { prometheus, samples, scrapes, notifications, switchedOff } = this.#deps
+    // Removes the credentials that names and errors may quote
     const cleaned = <T extends Remark>(all: readonly T[]): T[] =>
       all.map((one) => ({ ...one, name: withoutSecrets(one.name), detail: withoutSecrets(one.detail) }))
     const ofQueries = this.#queries.list((query, outcome) => (scrapes ? this.#amended(query, outcome) : outcome))
@@ -255,6 +257,7 @@ export class Trial {
   async #checkSelectors(): Promise<void> {
     const { prometheus, theirSeries, features } = this.#deps
     const { lookbackMs } = this.#reloads.facts
+    // An empty `owner` reads the series of all tenants. `storageName` appears in the messages.
     const options = {
       nowMs: await prometheus.nowMs(),
       lookbackMs,

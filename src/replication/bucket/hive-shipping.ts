@@ -1,11 +1,15 @@
-// Decides which node of a hive uploads (shipping.ts). One node is assigned the uploads, and another takes over if
-// uploads stall. If two nodes upload at once, the bucket has a window twice, and all readers ignore one of the two
-// blocks.
+// Decides which node of a hive uploads samples to the bucket (shipping.ts), in windows of usually two hours. One node
+// is assigned the uploads, and another takes over if uploads stall. If two nodes upload at once, the bucket has a
+// window twice, and all readers ignore one of the two blocks.
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Shipping } from '../../storage/bucket/service/shipping.ts'
 
 export type HiveShippingDependencies = Readonly<{
   clock: Pick<Clock, 'nowMs'>
+  /**
+   * `shippedUntilMs` is where the bucket's samples ended after this node's last upload. `isOverdue` says whether a
+   * window has been due for this long.
+   */
   shipping: Pick<Shipping, 'shippedUntilMs' | 'isOverdue'>
   /** Whether uploading is currently assigned to this node. */
   isOwn: () => boolean
@@ -32,8 +36,9 @@ export class HiveShipping {
   readonly #deps: HiveShippingDependencies
   /** Whether this node has taken over from the assigned one. */
   #hasTakenOver = false
-  /** The end of the bucket's samples as last seen, and when that last changed. */
+  /** The end of the bucket's samples as last seen. */
   #seenUntilMs = -Infinity
+  /** When `#seenUntilMs` last changed. */
   #progressMs: number
 
   constructor(deps: HiveShippingDependencies) {

@@ -1,5 +1,5 @@
-// Shares the state of the bucket's history (HistoryState) between the nodes of a hive. The state has the deletions of
-// series, and the coverage: the recorded comparison of the bucket with local blocks.
+// Shares what is known about the samples in the object storage bucket (HistoryState) between the nodes of a hive. The
+// state has the deletions of series, and the coverage: the recorded comparison of the bucket with local blocks.
 //
 // No consensus is needed: deletions are only ever added, and an old coverage remains true for the blocks that it names.
 // A node pulls the state when another node announces a change, and at regular intervals.
@@ -63,6 +63,7 @@ export class StateExchange {
       if (summary === null) continue
       this.targets.last.set(nodes[i]!, summary.target)
       this.targets.all.add(summary.target)
+      // Stores the deletions that are new to this node
       await state.noteApplied(summary.deletions)
 
       const hasNewerCoverage = summary.target === state.target && summary.revision > state.coverage.revision

@@ -1,6 +1,8 @@
 // Collects the samples of all shards in one time window, usually two hours, on the node that uploads them to a bucket
 // (src/replication/bucket/hive-shipping.ts). For each shard, one node with an in-sync replica writes the window as
-// blocks, which this node then fetches.
+// blocks, which this node then fetches. In the table, `rows` has one row for each shard, whose `ready` lists the nodes
+// with in-sync replicas. Spooled records wait on their writer's disk for NATS. Owed samples are those of a lost log
+// that a node has yet to write again.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'

@@ -1,7 +1,8 @@
 // Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner
 // uses the same reports, but may have outdated reports or run an older release. So the node checks twice: before a
 // copy, with the size that the source reports, and afterwards, with the real size. Retention does not count a replica
-// until it has passed the second check and become in-sync.
+// until it has passed the second check and become in-sync. The planner is the node that assigns replicas. The source is
+// the node from which a replica is copied.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { Serial } from '../../core/base/serial.ts'
 import type { ShardId } from '../../core/model/ids.ts'
@@ -24,6 +25,7 @@ export type DiskRoomDependencies = Readonly<{
   dataDirectory: string
   /** The retention's size limit; 0 if there is none. */
   limitBytes: () => number
+  /** What the replicas have yet to import from blocks with series of all shards, such as those of a backup. */
   imports: Pick<BlockImports, 'pendingSizes'>
 }>
 
@@ -33,7 +35,10 @@ const rememberMs = 600_000
 export class DiskRoom {
   readonly #deps: DiskRoomDependencies
   readonly #measuring = new Serial()
-  /** Null until the first measurement. */
+  /**
+   * `replicas`: the bytes of each replica. `shards`: the number of shards when they were measured. `pending`: the bytes
+   * that they have yet to import. Null until the first measurement.
+   */
   #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'pending'> | null = null
   /** The last measurement. `inputs` describes the table, replicas and imports; a change causes a new measurement. */
   #measured = { inputs: '', atMs: -Infinity }
@@ -82,9 +87,11 @@ export class DiskRoom {
       const stagedBytes = this.#stagedBytes()
       const space = disk.space(dataDirectory)
       const sizes = { ...this.#sizes, limitBytes: limitBytes() }
+      // The file system reports no sizes
       if (space === null) return { ...sizes, freeBytes: Number.MAX_SAFE_INTEGER, isSizeUnknown: true }
 
-      // Downloads count as free space, because the full size of their replicas is counted anyway.
+      // Downloads count as free space, because the full size of their replicas is counted anyway. `reservedBytes` is
+      // the free space that new replicas must leave for new samples.
       const freeBytes = space.freeBytes + stagedBytes
       return { ...sizes, freeBytes, reservedBytes: keptBytes({ ...space, freeBytes }, 'addition') }
     } catch (thrown) {

@@ -2,7 +2,7 @@
 // node publishes a digest of its rules in the table, where the digest stays while the node is down. So a node that is
 // down blocks a change of the rules, but not their continued use.
 //
-// New rules are `isInForce` once their delay has passed. `RuleAgreement` documents the methods.
+// New rules are `isInForce` once their delay has passed. Retention rules give series their own retention times.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { ClusterNode, StatedRules } from '../../../protocols/bus/cluster-table.ts'
 import { upgradeForRetentionRules } from '../../../protocols/bus/older-members.ts'
@@ -28,20 +28,24 @@ export class TableRuleAgreement implements RuleAgreement {
     this.#membership.stateRetentionRules(this.#own)
   }
 
+  /** Why this node's rules must not act; null if all members have them. */
   obstacle(): string | null {
     const { table, number, isPartitioned, fence } = this.#membership
+    // `fence` is set once this process may no longer act as a member
     if (isPartitioned || fence !== null) return 'this node cannot reach the hive, whose rules may have changed'
 
     const differing = currentNodes(table)
       .filter((node) => node.number !== number && node.retentionRules?.digest !== this.#own?.digest)
       .map(({ name }) => name)
     if (differing.length === 0) return null
+    // If an older release cannot have rules, advise an upgrade instead
     return (
       upgradeForRetentionRules(table) ??
       `these nodes have other rules, or none: ${differing.join(', ')}. Give all nodes the same file, or drain those that are gone`
     )
   }
 
+  /** Whether the delay of these rules has passed on another live member. */
   isInForce(): boolean {
     const membership = this.#membership
     // Only live nodes count: a dead node's entry may be months old, and the hive may have had other rules since
@@ -50,12 +54,14 @@ export class TableRuleAgreement implements RuleAgreement {
       .some(({ retentionRules: stated }) => stated?.isInForce === true && stated.digest === this.#own?.digest)
   }
 
+  /** Whether all other members have also cancelled a change and returned to these rules, or have them in force. */
   isCancelled(): boolean {
     return this.#others.every(
       ({ retentionRules: stated }) => stated?.isCancelled === true || stated?.isInForce === true,
     )
   }
 
+  /** The other members whose file differs from their loaded rules, which pauses the delay. */
   pausingNodes(): string[] {
     return this.#others.filter(({ retentionRules }) => retentionRules?.hasOtherFile === true).map(({ name }) => name)
   }
@@ -64,6 +70,7 @@ export class TableRuleAgreement implements RuleAgreement {
     return currentNodes(this.#membership.table).filter(({ number }) => number !== this.#membership.number)
   }
 
+  /** Reads the table from NATS. Throws UNAVAILABLE. */
   refresh(): Promise<void> {
     return this.#membership.refresh()
   }

@@ -4,6 +4,8 @@
 // If no pod is available, Kubernetes sends clients nowhere, which is worse than stopping the next pod too early. So an
 // available node stays available until it stops, and a node gives up waiting if it makes no progress, or if no other
 // node could serve the clients.
+//
+// In a shard's row of the table, `ready` lists the nodes with in-sync replicas, and `learning` those that build one.
 import { diskSpaceOf, plannedRows, type Membership } from '../../../actors/membership/membership.ts'
 import { pollEveryMs, requestDeadlineMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
@@ -105,6 +107,7 @@ export class Availability {
     const { membership, peers, clock } = this.#deps
     try {
       const report = await peers.request(number, { kind: 'reach', node: membership.number }, requestDeadlineMs)
+      // Older releases do not know this request, and respond with nothing
       return report ?? assumedReachability(clock.monotonicMs() - this.#startMs)
     } catch {
       // A node that is down or starting counts as reaching this one, so that it is not waited for. But a node whose
@@ -148,6 +151,7 @@ export class Availability {
     const { membership, replicas } = this.#deps
     const { table, number } = membership
     if (diskSpaceOf(membership).isFull(number)) return false
+    // A replica is moving while it is created, replaced or dropped. `matchesTable`: it follows the shard's current log.
     if (!replicas.isMoving(shard)) return replicas.matchesTable(shard)
     return table.rows[shard]!.ready.some((node) => node !== number && membership.isAlive(node))
   }

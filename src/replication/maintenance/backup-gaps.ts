@@ -7,7 +7,8 @@ import { testQuery } from './test-query.ts'
 
 /**
  * Undefined if there are no warnings. To be called before the nodes write their parts of the backup, because a later
- * test would miss a gap that has closed meanwhile.
+ * test would miss a gap that has closed meanwhile. `holders` reads one replica of each shard, and adds what they lack
+ * to a `Gaps`.
  */
 export async function backupGaps(holders: Pick<SeriesHolders, 'requestAll'>): Promise<Backup['gaps']> {
   const queryAs = async (caller: 'client' | 'rule'): Promise<Gaps> => {

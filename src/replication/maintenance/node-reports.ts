@@ -24,6 +24,7 @@ export type NodeReportDependencies = Readonly<{
 export async function nodeReports(deps: NodeReportDependencies): Promise<Map<NodeId, NodeReport>> {
   const { membership } = deps
   const reports = new Map<NodeId, NodeReport>()
+  // `isTakenOver`: the node is dead or unreachable, and others do its work
   const running = membership.table.nodes.filter(({ number }) => !membership.isTakenOver(number))
   await Promise.allSettled(running.map(async ({ number }) => reports.set(number, await reportOf(number, deps))))
   return reports
@@ -33,11 +34,13 @@ async function reportOf(node: NodeId, deps: NodeReportDependencies): Promise<Nod
   const { membership, own, peers } = deps
   const { rows, revision } = membership.table
   const shards = [...rows.keys()]
-  // A node's view is what it knows about the logs. `kept` has an entry for each shard with spooled records
+  // A node's view is what it knows about the logs. `kept` has an entry for each shard with spooled records. A node also
+  // has unsent samples if it `owes` some: those of a lost log, which it has yet to write to the new log
   const view = await (node === membership.number
     ? own.view(shards, revision)
     : peers.request(node, viewRequest(shards, revision), viewDeadlineMs))
 
+  // The shards for which the table lists an in-sync replica (`ready`) on this node
   const listed = shards.filter((shard) => rows[shard]!.ready.includes(node))
   return {
     ...(await testReplicas(node, listed, deps)),
@@ -63,8 +66,8 @@ async function testReplicas(
     else await peers.request(node, operationRequest(operations.labelNames, testQuery, options), requestDeadlineMs)
     return { inSync: shards, incomplete: [] }
   } catch (thrown) {
-    // Replicas check for losses only after they have caught up, so an error that names losses shows that all are in
-    // sync
+    // A loss is a time range in which a replica may lack samples. Replicas check for losses only after they have caught
+    // up, so an error that names losses shows that all are in sync
     const incomplete = lossesOf(thrown).map(({ shard }) => shard)
     return { inSync: incomplete.length > 0 ? shards : [], incomplete }
   }

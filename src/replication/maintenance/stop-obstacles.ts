@@ -37,8 +37,10 @@ export function stopCheck(node: ClusterNodeStatus, facts: StopFacts): StopCheck 
   // A node that has left the hive has neither replicas nor work, so only its own unsent samples matter
   if (hasLeft(node)) return check(unsentObstacles([node], facts))
   if (currentNodes(status).length === 1) return check([`${node.name} is the only node`])
+  // `status.node` is the node that runs this check
   if (status.cutOff) return check([`${status.node} has no contact to NATS`])
 
+  // What the hive would lack without the node. An obstacle forbids the stop, and other losses are only warnings.
   const losses = lossesWithout({ nodes: [node], kind: 'stop' }, { ...status, reports })
   const reasons = losses.filter(({ isObstacle }) => isObstacle).map(({ reason }) => reason)
   const warnings = losses.filter(({ isObstacle }) => !isObstacle).map((loss) => describeLoss(loss, [node]))

@@ -1,6 +1,7 @@
-// Gives the responses of older nodes today's form (`OlderResponses` in protocols/bus/peer-responses.ts).
-// An older node omits newer fields, which get defaults here, and gives an empty response to a request that it does not
-// know. On the wire, `look` requests a node's view of some shards, and `early` sends hinted records.
+// Gives the responses of older nodes today's form (`OlderResponses` in protocols/bus/peer-responses.ts). An older node
+// omits newer fields, which get defaults here, and gives an empty response to a request that it does not know. On the
+// wire, `look` requests what a node knows about the logs of some shards. `early` sends hints: records that wait for
+// NATS on their writer's disk, and go directly to the replicas meanwhile.
 import type { PeerRequest, PeerView } from '../../../protocols/bus/peer-message.ts'
 import type { OlderResponses, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -29,6 +30,7 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
         isLost: allFalse,
         isForgotten: allFalse,
       }
+      // `places` are the positions of the node's replicas, and `kept` its newest spooled records
       return { ...defaults, places: [], kept: [], ...(response as OlderResponses['look']) } satisfies PeerView
     }
     case 'copy':

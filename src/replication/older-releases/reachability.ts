@@ -1,4 +1,5 @@
-// Releases up to 0.7 give an empty response when they are asked whether they reach a node.
+// A node that starts asks the others whether they reach it, before it reports itself as available. Releases up to 0.7
+// give an empty response to that question.
 import type { Reachability } from '../../../protocols/bus/peer-responses.ts'
 
 /** A node reaches a restarted one once the DNS cache of Kubernetes has expired. */

@@ -36,6 +36,7 @@ export async function orderOthers<Order extends AdminOrder>(
   /** By node: the message of its tolerated failure. */
   const failures = new Map<number, string>()
 
+  // Throws if a snapshot or backup would lack a shard. `ready` lists the nodes with its in-sync replicas.
   const checkAllShardsCovered = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
     if (order.kind === 'startBackup' && order.isIncomplete === true && !failures.has(membership.number)) return

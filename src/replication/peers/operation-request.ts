@@ -6,6 +6,7 @@ import type { Operation } from '../../storage/shards/shared/operations.ts'
 /**
  * `RespondedBy` exists only for the compiler: `Peers.request` infers the type of the response from it.
  * @param question the argument of the operation.
+ * @param options the shards to read, and what their replicas must ensure first, such as having reached an offset.
  */
 export function operationRequest<Q, A>(operation: Operation<Q, A>, question: NoInfer<Q>, options: ReadOptions) {
   const { isLastAttempt, isPartial, accepted, ...others } = options

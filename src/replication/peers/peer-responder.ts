@@ -6,6 +6,9 @@
 // node's view of shards, and the field `copy` is a transfer's id. `total` is the number of shards that the requesting
 // node knows, and `isPatient` marks a query's last attempt. `isLookedUp` makes a replica catch up with the end of its
 // log before it is read.
+//
+// Hinted records wait in their writer's spool for NATS, and go directly to the replicas meanwhile. A view is what a
+// node knows about the logs and its replicas.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -64,8 +67,8 @@ export type PeerResponderDependencies = Readonly<{
   obey: (order: AdminOrder) => Promise<PeerResponse<AdminOrder>>
   pushgateway: (request: PushgatewayRequest) => Promise<PeerResponse<PushgatewayRequest>>
   /**
-   * For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null
-   * if it has none.
+   * For remote write on another node: this node's newest base (the labels of all series refs at an offset of the log)
+   * below `before`; null if it has none.
    */
   baseOf: (shard: ShardId, before: Offset) => Base | null
   /**
@@ -184,6 +187,8 @@ export class PeerResponder {
         return this.#deps.clock.monotonicMs() - this.#startMs
       case 'reach':
         return this.#deps.availability.reach(request.node)
+      // Besides the unfinished appends: whether this node has many spooled records, and its newest records that it has
+      // acknowledged to clients but replicas may lack
       case 'appends':
         return {
           ...this.#deps.appender.hidden(),
@@ -241,6 +246,7 @@ export class PeerResponder {
     if (!replicas.matchesTable(shard))
       throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: this node has no current replica`, { shard })
 
+    // The last offset that the replica has received
     const until = workers.receivedTo(shard)
     const transfer = await this.#transfers.create((directory) =>
       workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }),
@@ -277,6 +283,7 @@ export class PeerResponder {
     const { own, workers, disk, membership } = this.#deps
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#transfers.create(async (directory) => {
+      // Dense blocks are a more compact format, which older releases cannot read
       const mayBeDense = allSupport(membership.table, 'denseBlocks')
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
       if (key === undefined) {

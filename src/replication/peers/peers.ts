@@ -90,7 +90,8 @@ export class Peers {
     const reservation = reservationOf(signal)
     const reservedBody = reservation === null ? undefined : new ReservedBody(reservation, expansionOf(request))
 
-    // A storage operation (`ask`) carries its query's rank, so that all nodes give memory to queries in the same order.
+    // A storage operation (`ask`) carries its query's rank (priority and time of arrival), so that all nodes give
+    // memory to queries in the same order.
     const rank = reservation?.rank
     const query = rank && { isOfRule: rank.priority === priorities.rule, arrivedMs: rank.arrivedMs }
     const message = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
@@ -108,7 +109,9 @@ export class Peers {
       unwatch()
     }
 
+    // Throws if the query had no memory for the whole response
     reservedBody?.checkComplete()
+    // `currentResponse` fills in what the responses of older releases lack
     if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
     if (response.status === 500) {
       const failure = decodeFailure(response.body)

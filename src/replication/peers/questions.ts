@@ -11,9 +11,12 @@ export function viewRequest(shards: readonly ShardId[], revision: number): Extra
   return { kind: 'look', shards, revision }
 }
 
-/** Asks a node which of these records its replicas lack. The response lists the shards of the missing records. */
+/**
+ * Asks a node which of these records its replicas lack. The response lists the shards of the missing records. The
+ * records are spooled: they wait for NATS on their writer's disk.
+ */
 export function missingRecordsRequest(records: readonly SpooledId[]): HintRequest {
-  // `early` normally delivers hinted records, which a replica refuses unless it has the records in `after`. With
-  // nothing to deliver, only that check remains.
+  // `early` normally delivers spooled records directly to replicas. A replica refuses these unless it has the records
+  // in `after`. With nothing to deliver, only that check remains.
   return { kind: 'early', records: [], after: records }
 }

@@ -71,6 +71,7 @@ const hiveChannels = new Map([
   channelEntry(channels.queryCosts, mergeCosts, 'queryCosts'),
 ])
 
+/** Divides a list into pieces whose encoding has at most `pieceBytesMax`, unless a single item is larger. */
 function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
   let piece: unknown[] = []
   let bytes = 0

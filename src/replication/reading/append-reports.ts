@@ -1,6 +1,6 @@
 // Fetches another node's report of its unfinished appends, which a query hides so that it never sees half a scrape. The
 // request goes through NATS, or else by HTTP, because a node without NATS keeps scraping and sends its records directly
-// to the replicas.
+// to the replicas. An append, such as a scrape, is unfinished until all shards have applied their parts.
 //
 // A rule waits longer than a client, because half a scrape can fire a false alert. The wait is bounded, and is not
 // repeated while the node stays unresponsive, so that real outages still page.
@@ -31,7 +31,10 @@ const shortWaitMs = 250
  * waiting.
  */
 const skipMs = 3_000
-/** How long a late report is reused. Replicas must still be able to hide what was appended since. */
+/**
+ * How long a late report is reused. Replicas must still be able to hide what was appended since, which they can for
+ * `hiveHiddenMsMax`.
+ */
 const reuseMs = hiveHiddenMsMax / 3
 
 export class AppendReports {
@@ -141,6 +144,7 @@ export class AppendReports {
     return latest !== null && latest.requestedMs >= startMs ? latest.report : null
   }
 
+  /** Null if the response takes longer than `waitMs`. The request itself continues. */
   #within<T>(waitMs: number, response: Promise<T>): Promise<T | null> {
     const timeout = Promise.withResolvers<null>()
     const timer = this.#deps.clock.after(waitMs, () => timeout.resolve(null))

@@ -22,6 +22,7 @@
 // - Spooled record: one that waits on its writer's disk for NATS. Replicas may get a backlog of these late.
 // - Unapplied record: one that is acknowledged to a client, and that no replica has acked (unapplied-records.ts).
 // - Owed samples: those of a lost log that some node has yet to append to the new log.
+// - Fenced process: one that may no longer act as a member, for example because its node has started again.
 import { appendAll } from '../../core/base/append-all.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -81,6 +82,7 @@ type Assignment = {
   required?: readonly SpooledId[]
 }
 
+/** The node to read for a shard. `isSafest`: it is the most likely to give a complete response, usually the leader. */
 type Choice = Readonly<{ node: NodeId; isSafest: boolean }>
 
 type Attempt = Readonly<{
@@ -105,6 +107,7 @@ export class HiveHolders implements SeriesHolders {
   readonly #unavailable: UnavailableShards
   readonly #responseTimes: ResponseTimes
   readonly #partialReads: PartialReads
+  /** The records that other nodes had spooled when this node started, for as long as they are not known to be sent. */
   readonly #unsentSpools: Pick<UnsentSpools, 'isEmpty' | 'lackingShards'>
   /**
    * Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not
@@ -230,7 +233,8 @@ export class HiveHolders implements SeriesHolders {
     const warnsOfUnsent = gaps?.isOfRule === false && !this.#unsentSpools.isEmpty
     const lackingUnsent = warnsOfUnsent ? await this.#unsentSpools.lackingShards() : []
 
-    // Each round is one attempt. Shards whose request fails become pending again.
+    // Each round is one attempt. Shards whose request fails become pending again. `followSplits` adds the shards that
+    // splits have created meanwhile.
     while (query.pending.length > 0) {
       query.followSplits()
       query.pending = this.#noteOwedSamples(query.pending, gaps)
@@ -275,6 +279,7 @@ export class HiveHolders implements SeriesHolders {
     if (gaps !== undefined && query.unreadable.length > 0)
       appendAll(responses, await this.#requestPartial(query.unreadable, operation, request, gaps, signal))
 
+    // Name the nodes that receive writes but have not responded, because they may have acknowledged some
     const hasResponded = (node: NodeId): boolean => query.view?.hasResponded(node) === true
     for (const name of query.unapplied?.unreachableReceivers(hasResponded) ?? []) gaps?.mayLackWritesOf(name)
 
@@ -449,7 +454,8 @@ export class HiveHolders implements SeriesHolders {
 
     if (node === this.#membership.number) return this.#own.request(operation, request, options, signal)
     const whole = operationRequest(operation, request, options)
-    // Where possible, send only the part of the isolation that concerns these shards
+    // Where possible, send only the part of the isolation (the appends that the query must not see) that concerns these
+    // shards
     const mayNarrow = allSupport(this.#membership.table, 'shardIsolation')
     const message = mayNarrow ? narrowIsolation(whole) : whole
     const reservation = reservationOf(signal)

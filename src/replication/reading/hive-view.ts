@@ -25,6 +25,7 @@ import type { PolledReplica } from './replica-ranking.ts'
  */
 export type InSyncReplicas = Readonly<{ ready: readonly NodeId[]; droppedMs: number }>
 
+/** Lists in a view have an element for each polled shard. Its `ends` are the highest offsets that its node knows of. */
 export type PollResult = Readonly<{
   /** The polled shards, in the order of the lists in each view. */
   shards: ReadonlyMap<ShardId, InSyncReplicas>
@@ -163,6 +164,7 @@ export class HiveView {
     return this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.offset
   }
 
+  /** Whether the replica is still in a log that a planned move of NATS has left behind, which is no loss. */
   #isInRetiredLog(shard: ShardId, node: NodeId): boolean {
     const log = this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.log
     return log !== undefined && log === this.#poll.retiredLogs?.[shard]
@@ -193,11 +195,12 @@ export class HiveView {
     return this.#poll.unreached.length > 0 || ready.every((node) => this.#completeMs(shard, node) < droppedMs)
   }
 
-  /** The wall time until which a replica had received all records. */
+  /** The wall time until which a replica had received all records. 0 if that is unknown. */
   #completeMs(shard: ShardId, node: NodeId): number {
     return this.#poll.views.get(node)?.completeMs[this.#indexOfShard.get(shard)!] ?? 0
   }
 
+  /** The responding nodes whose view has this flag set for the shard. */
   #nodesWith(flag: 'isSure' | 'isLost' | 'isForgotten', shard: ShardId): NodeId[] {
     const at = this.#indexOfShard.get(shard)!
     return [...this.#poll.views].flatMap(([node, view]) => (view[flag][at] === true ? [node] : []))

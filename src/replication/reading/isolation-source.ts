@@ -59,6 +59,7 @@ export function isolationSource(
   return async (ruleTimeMs) => {
     const isRule = ruleTimeMs !== undefined
     const { table } = membership
+    // Nothing is hidden while a member runs a release that cannot list its appends
     if (!allSupport(table, 'isolation')) return { isolation: [] }
 
     const startMs = clock.monotonicMs()
@@ -87,7 +88,10 @@ export function isolationSource(
   }
 }
 
-/** The part of a report that replicas need. Only rules wait for the records in `unacked` (unacked-wait.ts). */
+/**
+ * The part of a report that replicas need. Only rules wait for the records in `unacked` (unacked-wait.ts). Their
+ * writers have stopped waiting for their acks.
+ */
 function hiddenAppendsOf(report: AppendReport, isRule: boolean): HiddenAppends {
   const { progress: _progress, hasBacklog: _hasBacklog, unapplied: _unapplied, unacked, ...hidden } = report
   return isRule && unacked ? { ...hidden, unacked } : hidden
@@ -99,7 +103,8 @@ function unappliedByNode(reports: ReadonlyMap<number, AppendReport | null>): Una
 
 /**
  * For each shard, the highest offset that any node knows, and the node that reports to lead it. Undefined unless all
- * members have reported their progress, and agree on the table.
+ * members have reported their progress, and agree on the table. `revision` is that of the table, and `led` lists the
+ * shards that a node leads.
  */
 function readIndex(
   { revision, nodes, rows }: Membership['table'],

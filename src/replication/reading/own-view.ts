@@ -31,6 +31,7 @@ export async function ownView(
   const { membership, workers, hiveLog, clock, hasCrashed } = deps
   const { table, isPartitioned } = membership
   await hiveLog.spool.whenLoaded()
+  // For each shard, the newest record that waits on this node's disk for NATS
   const spooled = hiveLog.newestSpooled(shards)
   const pendingEnds = shards.map((shard) => endOfLog(deps, shard, table, isPartitioned))
 
@@ -42,15 +43,17 @@ export async function ownView(
     ends: ends.map(({ end }) => end),
     // Only while NATS lacks the hive's table: the members whose heartbeats still arrive
     ...(here !== undefined && { here }),
+    // Each replica's log and last offset; null without a replica
     places: shards.map((shard) => workers.positionOf(shard)),
     // Of this node's own records: the last that it no longer keeps for resending, and the last that was acked
     applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
     acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
     isSure: ends.map(({ isSure }) => isSure),
+    // NATS has lost the log, and this node has yet to find where its replica continues
     isLost: shards.map((shard) => !workers.isFollowing(shard) && !awaitsFirstLog(shard, table, workers)),
     // After a crash, this node may not know its last records until NATS confirms the end of the log
     isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
-    // Converted from monotonic time to wall time
+    // The time up to which each replica has all records, converted from monotonic time to wall time; 0 if unknown
     completeMs: shards.map((shard) =>
       Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard)),
     ),
@@ -59,7 +62,10 @@ export async function ownView(
   }
 }
 
-/** Whether a split has just created the replica, which then has all records of its shard, but no log yet. */
+/**
+ * Whether a split has just created the replica, which then has all records of its shard, but no log yet. It ends
+ * exactly where the shard's first log will continue (`endsAtBase`).
+ */
 function awaitsFirstLog(shard: ShardId, { rows }: Membership['table'], workers: StorageWorkers): boolean {
   const row = rows[shard]
   if (row === undefined) return true

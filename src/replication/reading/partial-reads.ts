@@ -7,6 +7,8 @@
 // What such a replica lacks is added to the query's `gaps`, so clients get a warning. Rules ignore the missed records
 // after a warm-up, provided that the replica has the samples from before them, like the server of an HA pair after a
 // downtime. Otherwise no sum or rate would page while its range overlaps the missed time.
+//
+// Hints are records that wait in their writer's spool, and that the writer sends directly to the replicas meanwhile.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -52,6 +54,9 @@ export class PartialReads {
     })
   }
 
+  /**
+   * Returns the responses of the replicas that could be read, and notes the other shards in `query.gaps` as missing.
+   */
   async read<A>(shards: readonly ShardId[], query: PartialRead<A>): Promise<A[]> {
     const responses: A[][] = []
     const unread = new Set(shards)

@@ -21,8 +21,12 @@ export class QueryProgress {
   readonly unreadable: ShardId[] = []
   /** The nodes that are not tried again, with their error messages. */
   readonly failures = new Map<NodeId, string>()
+  /** The time ranges in which replicas have said that they may lack samples. */
   readonly losses: QueryLosses
-  /** Null unless the query is a client's. */
+  /**
+   * The records that were acknowledged to clients, but that replicas may still lack. Null unless the query is a
+   * client's.
+   */
   readonly unapplied: UnappliedRecords | null
   /** The result of the latest poll of the nodes; null if the query has needed none. */
   view: HiveView | null = null
@@ -34,6 +38,7 @@ export class QueryProgress {
   readonly #read = new Set<ShardId>()
   #shardCount: number
 
+  /** @param reported the `unapplied` records that the nodes have named when the query began. */
   constructor(membership: Membership, gaps: Gaps | undefined, reported?: UnappliedByNode) {
     this.#membership = membership
     this.#gaps = gaps

@@ -89,6 +89,7 @@ export function rankReplicas(replicas: readonly ReplicaFacts[], isPartitioned: b
   return { safest: safest.node, quickest: quickest.map(({ node }) => node) }
 }
 
+/** Keeps the replicas that meet each preference in turn. A preference that none of them meets is skipped. */
 function narrow(replicas: readonly ReplicaFacts[], preferences: readonly Preference[]): readonly ReplicaFacts[] {
   let remaining = replicas
   for (const isBetter of preferences) if (remaining.some(isBetter)) remaining = remaining.filter(isBetter)

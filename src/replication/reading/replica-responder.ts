@@ -7,6 +7,10 @@
 // A read has three steps: `prepare` waits, the storage workers read, and `verify` checks that no replica was replaced
 // or split meanwhile. In the table, `ready` lists a shard's in-sync replicas, the leader first. Spooled records wait on
 // their writer's disk for NATS, and reach replicas early as hints. A view is what a node knows about the logs.
+//
+// A read index has, for each shard, the newest offset that any node knew of when the query began. A shard's modulus
+// says which series it has, and doubles when the shard splits. A partial or stale replica has missed records, and is
+// read only if no in-sync one responds.
 import { firstShardsOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
@@ -109,6 +113,7 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   lacks(spooled: readonly SpooledId[]): Promise<number[]> {
+    // The request has no hints to add, and only checks for these records
     return addHints(this.#deps.workers, missingRecordsRequest(spooled))
   }
 
@@ -119,12 +124,14 @@ export class ReplicaResponder implements OwnReplicas {
   progress(): ShardProgress | null {
     const { membership, replicas, workers, hiveLog } = this.#deps
     const { table, number, isPartitioned, fence } = membership
+    // `fence` is set once this process may no longer act as a member
     if (isPartitioned || fence !== null) return null
 
     // Offsets do not describe all writes while some exist only as hints, or while a shard splits
     const shards = [...table.rows.keys()]
     if (shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard))) return null
 
+    // The replica follows the shard's current log, and is not being created, replaced or dropped
     const isSteady = (shard: ShardId): boolean =>
       replicas.matchesTable(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter(
@@ -194,6 +201,7 @@ export class ReplicaResponder implements OwnReplicas {
 
     const needed = await this.#neededOffsets(options, received, isPartitioned)
     await this.#untilApplied(shards, needed, waitMs)
+    // `isolation` lists the appends that the query must not see, and the records whose ack is overdue
     await this.#unacked.wait(isolation, shards)
     if (options.required !== undefined) await this.#untilReceived(options.required)
 

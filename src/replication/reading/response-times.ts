@@ -19,7 +19,7 @@ export class ResponseTimes {
     this.#clock = clock
   }
 
-  /** Records how long each node took for its part of one read. */
+  /** Records how long each node took for its part of one read. `shards` is the number of shards in that part. */
   note(parts: readonly Readonly<{ node: NodeId; shards: number; ms: number }>[]): void {
     const quickestMsPerShard = parts.reduce((least, { shards, ms }) => Math.min(least, ms / shards), Infinity)
     for (const { node, shards, ms } of parts)

@@ -20,6 +20,7 @@ export class SettledLeaders {
     this.#membership = deps.membership
     this.#own = deps.own
     this.#clock = deps.clock
+    // The first node in `ready`, the list of in-sync replicas, is the leader. No node has the number 0.
     this.#membership.table.rows.forEach(({ ready }, shard) => {
       this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
     })
@@ -47,7 +48,11 @@ export class SettledLeaders {
     )
   }
 
-  /** Whether a read index is of the current table, and names the settled leader of each of these shards. */
+  /**
+   * Whether a read index is of the current table, and names the settled leader of each of these shards. A read index
+   * has each shard's newest offset and leader, as the nodes have reported them to a query. -1 stands for a shard that
+   * no node has claimed.
+   */
   isValidIndex(index: ReadIndex | undefined, shards: readonly ShardId[]): boolean {
     return (
       index?.revision === this.#membership.table.revision &&
@@ -70,7 +75,7 @@ export class SettledLeaders {
    */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
-    // `verified` is set while the planner waits to remove a replica
+    // `learning` lists the nodes that build a replica. `verified` is set while the planner waits to remove a replica
     const { learning, verified } = rows[shard]!
     return (
       learning.length > 0 ||

@@ -1,5 +1,6 @@
-// Remembers the shards whose in-sync replicas have all failed a query's last attempt. Later queries that accept gaps do
-// not try these replicas until one of their nodes sends heartbeats or responds to a ping.
+// Remembers the shards whose in-sync replicas have all failed a query's last attempt. Later queries that accept a
+// partial result do not try these replicas until one of their nodes sends heartbeats or responds to a ping. In the
+// table, `ready` lists the nodes with a shard's in-sync replicas.
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'

@@ -166,13 +166,15 @@ export class ViewPoller {
   async #ping(node: NodeId): Promise<void> {
     if (this.#pinging.has(node)) return
     this.#pinging.add(node)
+    // The view of no shards serves as a ping. `#requestView` notes whether it succeeds.
     await Promise.allSettled([this.#requestView(node, [])])
     this.#pinging.delete(node)
   }
 
   /**
-   * The shards whose replica on a node lacks the newest spooled record of some writer. Writers send such records as
-   * hints, but a node that has restarted or was unreachable gets them late. A node that does not respond lacks all.
+   * The shards whose replica on a node lacks the newest spooled record of some writer. Writers send such records
+   * directly to the replicas, but a node that has restarted or was unreachable gets them late. A node that does not
+   * respond lacks all.
    */
   async #shardsWithoutSpooled(
     node: NodeId,
@@ -180,6 +182,7 @@ export class ViewPoller {
     spooled: readonly SpooledId[],
   ): Promise<readonly ShardId[]> {
     const { membership, own, peers } = this.#deps
+    // Only the shards of which the node has an in-sync replica (`ready`) count
     const expected = spooled.filter(({ shard }) => membership.table.rows[shard]!.ready.includes(node))
     const allShards = expected.map(({ shard }) => shard)
     if (expected.length === 0 || !hasResponded) return allShards

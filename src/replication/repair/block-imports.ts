@@ -29,6 +29,7 @@ import { RepeatedImports } from './repeated-imports.ts'
 
 export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ peers: Pick<Peers, 'request'> }>
 
+/** A node with its copy of a foreign block. */
 export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
 
 /**
@@ -56,7 +57,9 @@ export class BlockImports {
   #goneSinceMs = new Map<string, number>()
   #polling: Polling = { kind: 'active' }
   readonly #room: ImportRoom
+  /** Measures what this node's foreign blocks will add to each shard. */
   readonly #sizes: MeasuredSizes
+  /** Detects blocks that were imported before, and have been brought again. */
   readonly #repeats = new RepeatedImports()
   /** By shard: why its last attempt to import or repair has lacked disk space. replica-repair.ts keeps it current. */
   readonly diskWaits = new Map<ShardId, string>()
@@ -73,7 +76,10 @@ export class BlockImports {
     })
   }
 
-  /** While imports are off, replicas read foreign blocks where they are. */
+  /**
+   * While imports are off, replicas read foreign blocks where they are. They are off while a member runs a release
+   * without them.
+   */
   get isOn(): boolean {
     return allSupport(this.#deps.membership.table, 'blockImports')
   }
@@ -236,6 +242,7 @@ export class BlockImports {
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
     const haveAllResponded = states.length === others.length
     if (haveAllResponded) {
+      // The keys of the blocks that some member has
       const held = new Set(
         [membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)),
       )

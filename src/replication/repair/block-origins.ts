@@ -2,8 +2,9 @@
 // other series. A hive writes its identity into its blocks. Blocks with a shard number but without this identity become
 // foreign blocks, and are imported (docs/internals/repair.md#imports).
 //
-// Absence from the manifests does not identify a foreign block: the leftover blocks of a removed replica are absent
-// too, and may have samples that were deleted since.
+// A foreign block may have series of all shards. Absence from the manifests (the replicas' lists of blocks) does not
+// identify a foreign block: the leftover blocks of a removed replica are absent too, and may have samples that were
+// deleted since.
 import { messageOf } from '../../core/base/errors.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -14,6 +15,7 @@ import { makeBlockForeign } from '../../storage/tsdb/block/foreign.ts'
 import { isOfOtherStorage, readMeta, writeMeta, type BlockMeta } from '../../storage/tsdb/block/meta.ts'
 import { setAsideUnreadBlocks } from '../older-releases/foreign-tombstones.ts'
 
+/** `hive` is the hive's identity, a random id. */
 export type BlockOriginsDependencies = Readonly<{ disk: Disk; logger: Logger; dataDirectory: string; hive: string }>
 
 /** The sizes and times of some files, as a string that is easy to compare. */
@@ -54,6 +56,7 @@ export class BlockOrigins {
       const hasReplicas = disk.exists(`${dataDirectory}/promhive/shards`)
       if (hasReplicas) claimBlocks(disk, dataDirectory, hive)
 
+      // Release 0.2 applied no deletions to blocks that it did not read, so those must not be imported
       const hasRunWithoutIdentity = previous.hive === undefined && previous.needs !== ''
       if (hasRunWithoutIdentity) setAsideUnreadBlocks(this.#deps, readableMetas(disk, dataDirectory))
     }

@@ -34,7 +34,11 @@ type StoredBlock = WrittenMeta & Readonly<{ shard: BlockShard | null }>
 export type BucketRepairDependencies = Readonly<{
   workers: StorageWorkers
   client: Pick<HistoryClient, 'call'>
+  /**
+   * What this node has recorded about the bucket: `uploaded` blocks, `deletions`, and the `target` (bucket and labels).
+   */
   state: HistoryState
+  /** The bucket's last listing. `ownBlocks` are the blocks that this storage has uploaded. */
   status: () => HistoryStatus
   /** Selects the local blocks whose samples are all in the bucket. */
   selectUploaded: (blocks: readonly StoredBlock[]) => StoredBlock[]
@@ -124,6 +128,7 @@ export class BucketRepair {
   async #recordUploads(): Promise<void> {
     const { workers, state, status, selectUploaded } = this.#deps
     const deletionCount = state.deletions.length
+    // The blocks of all local replicas
     const metas = (await workers.requestAll(operations.blocks, null)).flat() as WrittenMeta[]
     const storedOrDamaged = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
     const recorded = new Set(state.uploaded.map(({ ulid }) => ulid))
@@ -156,7 +161,10 @@ export class BucketRepair {
     if (added.length > 0 || kept.length < state.uploaded.length) state.noteUploaded([...kept, ...added])
   }
 
-  /** The sources that the bucket has in a time range, or had when earlier blocks were recorded. */
+  /**
+   * The sources that the bucket has in a time range, or had when earlier blocks were recorded. `rawBlocks` keeps only
+   * the intact blocks that are not downsampled.
+   */
   #sourcesEver(range: TimeRange): number[] {
     const { state, status } = this.#deps
     const present = rawBlocks(status().ownBlocks).filter((block) => touches([rangeOf(block)], range))
@@ -197,6 +205,7 @@ export class BucketRepair {
     // To end a loss, install no further block (`path`), and leave no range missing (`rest`).
     for (const { shard } of this.#lossesOf(id))
       await workers.requestOwner(shard, repairOperations.install, { shard, id, path: null, rest: null })
+    // Makes all workers reload their blocks
     await workers.requestAll(operations.maintain, null)
     logger.info({ block: id, range: printSpan(span) }, 'A block is repaired from the bucket')
     return 'done'
@@ -225,6 +234,7 @@ export class BucketRepair {
   async #copyFromBucket(shard: number, { ulid: id, ranges }: UploadedBlock, { startMs, endMs }: Loss): Promise<number> {
     const { workers, client, state, firstShards, directory, disk } = this.#deps
     const { deletions, target } = state
+    // The shard has the series whose hash modulo this number is `shard`. It doubles with each split.
     const modulus = workers.modulusOf(shard)
     if (modulus === null) throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting or moving`)
 

@@ -1,5 +1,6 @@
 // Decides whether this node's pending imports (block-imports.ts) fit within the retention's size limit, and how long
-// they wait if not. The first nodes of a restored hive have more shards than they will keep. If they imported all these
+// they wait if not. An import adds a replica's series from a block with series of all shards (a foreign block), such as
+// one of a backup. The first nodes of a restored hive have more shards than they will keep. If they imported all these
 // shards at once, retention by size would delete history that fits once the other nodes have joined.
 import type { PendingSize } from '../../../protocols/bus/heartbeat.ts'
 import type { ForeignBlock, Loss } from '../../../protocols/bus/repair-messages.ts'
@@ -93,6 +94,7 @@ export class ImportRoom {
 
   /** By shard: the bytes of the pending imports, except for those that are still being measured. */
   pendingSizes(): PendingSize[] {
+    // 0 means that there is no size limit
     if (this.#deps.limitBytes() === 0) return []
     const sizes = new Map<ShardId, number>()
     for (const loss of this.#deps.pending()) {
@@ -165,6 +167,7 @@ export class ImportRoom {
    * the node has 2 of 4 expected replicas, these 2 get half the limit.
    */
   #roomBytes(limitBytes: number, replicas: number): number {
+    // The table has a row for each shard, and `copies` is the number of replicas of each
     const { rows, nodes, copies } = this.#deps.membership.table
     const members = nodes.filter(({ state }) => state === 'member').length
     const expectedShare = this.#areReplicasMoving ? 1 : Math.min(1, copies / members)

@@ -2,8 +2,8 @@
 // reports.
 //
 // A loss is a time range in which a replica may lack samples. Its cause is damage, missed records (a gap), or a foreign
-// block that the replica has yet to import. Such an import is covered while queries read that block instead; all other
-// losses are `uncovered`.
+// block (one with series of all shards) that the replica has yet to import. Such an import is covered while queries
+// read that block instead; all other losses are `uncovered`.
 import type { Bus } from '../../../cluster/ports.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { subjects, type LossReport } from '../../../protocols/bus/subjects.ts'
@@ -88,7 +88,11 @@ function describeGaps({ table, number }: Membership, { all }: KnownLosses): stri
   ]
 }
 
-/** Describes the repairs and imports that the node `name` has yet to do. */
+/**
+ * Describes the repairs and imports that the node `name` has yet to do. `waitMs` is how much longer imports wait for
+ * room within the retention size, and `diskWait` why they wait for disk space, or null. `failedBlocks` counts the
+ * blocks of another Promhive that cannot be converted for an import.
+ */
 function describePending(
   name: string,
   { all, uncovered }: KnownLosses,

@@ -1,6 +1,7 @@
-// Measures how many bytes each of this node's foreign blocks will add to each shard when it is imported.
-// block-imports.ts announces these sizes, so that every node can check whether its imports fit within the retention's
-// size limit. Without such a limit, nothing is measured.
+// Measures how many bytes each of this node's foreign blocks will add to each shard when it is imported. A foreign
+// block has series of all shards, and its `key` identifies it on all nodes. block-imports.ts announces these sizes, so
+// that every node can check whether its imports fit within the retention's size limit. Without such a limit, nothing is
+// measured.
 import type { ForeignBlock, ImportSizes } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'

@@ -1,5 +1,6 @@
 // Downloads the samples that a replica lacks (replica-repair.ts), if the disk has room for all running downloads. The
-// size of a download is known only after its source has written the samples as a block.
+// size of a download is known only after its source has written the samples as a block. A loss is a time range in which
+// a replica may lack samples, and the source is the node that provides them.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
@@ -45,6 +46,7 @@ export class RepairDownloads {
 
     const refusedBytes = (this.#refusedBytes[request.shard] ??= new Map<string, number>())
     const expectedBytes = this.#downloadingBytes + (refusedBytes.get(lossId) ?? 0)
+    // Throws unless the disk has this much room, besides its reserve for new samples
     checkRoom(disk, dataDirectory, { kind: 'addition', bytes: expectedBytes })
     const extract = await peers.request(node, request, transferDeadlineMs).catch((thrown: unknown) => {
       if (!lacksRoom(thrown)) throw thrown
@@ -62,6 +64,7 @@ export class RepairDownloads {
       return extract
     } finally {
       this.#downloadingBytes -= bytes
+      // Lets the source delete the block that it has written
       await peers.request(node, { kind: 'release', copy: extract.copy }, requestDeadlineMs).catch(() => {})
     }
   }

@@ -1,9 +1,10 @@
-// Detects that a foreign block is imported a second time, for example to undo a deletion. Replicas remember the key of
-// an imported block for a while, so they would skip the new copy, and its node would remove it unread.
+// Detects that a foreign block is imported a second time, for example to undo a deletion. A foreign block has series of
+// all shards, from which each replica imports its own. Its key is the same for all its copies. Replicas remember the
+// key of an imported block for a while, so they would skip the new copy, and its node would remove it unread.
 //
-// A new copy is a repeat if some replica had already imported its key before that replica could know of the copy. So
-// only one `ImportState` of each node is checked: the last that arrived before the copy was found or, after a restart
-// of this node, the first that arrives.
+// A new copy is a repeat if some replica had already imported its key before that replica could know of the copy. A
+// node's `ImportState` lists the keys that its replicas have imported, and only one state of each node is checked: the
+// last that arrived before the copy was found or, after a restart of this node, the first that arrives.
 import type { ForeignBlock, ImportState } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId } from '../../core/model/ids.ts'
 
@@ -27,6 +28,7 @@ export class RepeatedImports {
     const previous = this.#checks
     this.#checks = new Map()
     for (const { ulid, key, arrivedMs, isNew = false } of ownBlocks) {
+      // `isNew`: the copy has arrived since this node started
       if (!isNew) continue
       const known = previous.get(ulid)
       const isKnown = known !== undefined && known.arrivedMs === arrivedMs

@@ -1,6 +1,6 @@
 // Compares the blocks of two replicas, to find a loss that has left no damaged file behind, such as a loss from before
-// manifests existed. Replicas usually have the same blocks, which their summaries show. Samples are counted only in the
-// ranges where the summaries differ.
+// replicas kept lists of their blocks. Replicas usually have the same blocks, which their summaries show. Samples are
+// counted only in the ranges where the summaries differ.
 //
 // A loss is a time range in which a replica may lack samples. A replica's `settled` range is the time whose samples are
 // all in blocks: after what retention has removed, and before the head.
@@ -52,7 +52,7 @@ export class ReplicaComparison {
 
   /**
    * The ranges in which this node's replica has fewer samples than that of `node`, newest first. Throws if a deletion
-   * interferes.
+   * interferes. `own` and `other` are the two counts.
    */
   async *lacks(shard: ShardId, node: NodeId): AsyncGenerator<Readonly<{ span: TimeSpan; own: number; other: number }>> {
     const { number } = this.#deps.membership
@@ -114,6 +114,7 @@ export class ReplicaComparison {
     const { membership, workers, own, peers } = this.#deps
     const { shard } = request
     const offsets = [workers.appliedTo(shard)]
+    // `isLookedUp`: the replica first fetches the end of its log from NATS. `total` is the number of shards.
     const readOptions = {
       shards: [shard],
       total: totalOf(membership.table),

@@ -41,7 +41,9 @@ export type ReplicaRepairDependencies = BlockImportsDependencies &
 /** A node that may have the samples of a loss: in a foreign block, or else in its replica. */
 type Source = Readonly<{ node: NodeId; block: ForeignBlock | null }>
 
-/** The state of verifying and repairing one replica. */
+/**
+ * The state of verifying and repairing one replica. It `isBusy` while an attempt that `#poll` has started is running.
+ */
 class Progress {
   readonly serial = new Serial()
   isBusy = false
@@ -49,7 +51,10 @@ class Progress {
   movesAtLastScrub = 0
   /** Whether the replica was scrubbed since the planner requested a verification. */
   isScrubbedForPlanner = false
-  /** The number of attempts in a row that have failed or left losses, and the time of the next one. */
+  /**
+   * The number of attempts in a row that have failed or left losses, and the time of the next one on the monotonic
+   * clock.
+   */
   attempts = 0
   dueMs = -Infinity
   /** What the last attempt depended on. If the inputs change, the next attempt need not wait. */
@@ -120,8 +125,8 @@ export class ReplicaRepair {
   }
 
   /**
-   * The losses to repair. While imports are off, a loss needs no repair if it is covered: queries read its samples
-   * from a local foreign block.
+   * The losses to repair. While imports are off, because a member runs an older release, a loss needs no repair if it
+   * is covered: queries read its samples from a local foreign block.
    */
   #lossesOf(shard: ShardId): Loss[] {
     return this.#deps.workers.losses.all.filter(
@@ -131,6 +136,7 @@ export class ReplicaRepair {
 
   #isInSync(shard: ShardId): boolean {
     const { membership, replicas } = this.#deps
+    // `ready` lists the in-sync replicas. `matchesTable`: the replica follows the shard's current log.
     const isListed = membership.table.rows[shard]?.ready.includes(membership.number) === true
     return !this.#isStopped && isListed && replicas.matchesTable(shard) && !replicas.isMoving(shard)
   }
@@ -145,6 +151,7 @@ export class ReplicaRepair {
   /** Starts an attempt for each replica whose next one is due, or whose inputs have changed. */
   readonly #poll = (): void => {
     const { membership, clock } = this.#deps
+    // This process may no longer act as a member
     if (membership.fence !== null) return
     void this.#pollImports()
     if (membership.isPartitioned) return

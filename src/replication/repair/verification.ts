@@ -3,8 +3,9 @@
 //
 //   scrub ─▶ compare with other replicas, and repair from them ─▶ repair from the bucket ─▶ accept the remaining losses
 //
-// The last step needs `--accept-losses`. To accept a loss is to give up its samples, which ends the warnings of
-// queries. Only the losses that affect queries (`uncovered`) are listed and accepted.
+// A scrub checks all checksums, and a loss is a time range in which a replica may lack samples. The last step needs
+// `--accept-losses`. To accept a loss is to give up its samples, which ends the warnings of queries. Only the losses
+// that affect queries (`uncovered`) are listed and accepted.
 import type { ReplicaRepair } from './replica-repair.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { printLoss } from '../../storage/shards/shared/losses.ts'
@@ -56,6 +57,7 @@ export class StorageVerification {
     this.#last = { isRunning: true, error, found: 0, accepted }
 
     try {
+      // Null scrubs all shards
       await workers.requestAll(repairOperations.scrub, { shard: null })
       if (acceptsLosses) {
         // Imports wait while they would exceed the retention's size limit
@@ -66,6 +68,7 @@ export class StorageVerification {
       this.#bucketLosses = await this.#repairFromBucket()
 
       for (const loss of acceptsLosses ? losses.uncovered : []) {
+        // The hive still has the samples of a temporary loss, so it is not accepted
         if (this.#repair?.isTemporary(loss) === true) continue
         await workers.requestOwner(loss.shard, repairOperations.acceptLoss, loss)
         accepted.push(printLoss(loss))

@@ -1,9 +1,9 @@
 // Reports records that are gone: NATS has lost them with a shard's log, and no node has them. The table lists such
 // records. This file logs an error for them, and describes them for the cluster API and tool.
 //
-// So that one incident gives one error, only the planner logs the incident, and only after no further loss has been
-// recorded for `logAfterMs`. A node does not log losses from before its start; the API and the metrics keep showing
-// them.
+// So that one incident gives one error, only the planner (the live node with the lowest number) logs the incident, and
+// only after no further loss has been recorded for `logAfterMs`. A node does not log losses from before its start; the
+// API and the metrics keep showing them.
 import type { Logger } from '../../core/base/logger.ts'
 import { every, type Clock } from '../../core/ports/clock.ts'
 import { totalLossOf } from '../../../cluster/placement/later-logs.ts'
@@ -41,6 +41,9 @@ export function logDataLoss({ membership, clock, logger }: DataLossLoggerDepende
   })
 }
 
+/**
+ * Null if no records are gone. `records` is 0 if their number is unknown. `from` is null if all earlier ones are gone.
+ */
 export function goneStatus(table: ClusterTable): GoneStatus | null {
   const gone = totalLossOf(table)
   if (gone === null) return null

@@ -18,6 +18,7 @@ import type { ConfirmedEnds } from '../reading/confirmed-ends.ts'
 
 type DowntimeGapsDependencies = Readonly<{
   membership: Pick<Membership, 'table' | 'number'>
+  /** `firstEnd` is the first end of a log that NATS has reported to this process. */
   confirmed: Pick<ConfirmedEnds, 'firstEnd'>
   clock: Clock
 }>
@@ -40,7 +41,8 @@ export class DowntimeGaps {
     const row = this.#rowsAtStart[shard]
     const position = workers.positionOf(shard)
     const wasInSync = row !== undefined && row.ready.includes(number)
-    // Only the log that was current at this node's start had the records of the downtime
+    // Only the log that was current at this node's start had the records of the downtime. A log is identified by its
+    // first offset, which `logOf` returns for the current one
     if (!wasInSync || position?.log !== logOf(row)) return
 
     // Whether the log still existed after this node's start. NATS reports a lost log as empty, so its end then lies
@@ -50,7 +52,8 @@ export class DowntimeGaps {
     const areGivenUp = others.length > 0 && others.every((node) => nodeOf(table, node)?.state !== 'member')
     if (hasSeenLog || !areGivenUp) return
 
-    // The gap reaches from the replica's newest sample to this node's start
+    // The gap reaches from the replica's newest sample to this node's start. `since` gives the time range of the
+    // samples after an offset, so 0 covers all of them
     const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
     const isEmpty = newestMs === -Infinity
     if (isEmpty || newestMs >= this.#startMs) return

@@ -70,6 +70,7 @@ export async function handOver(
     if (entry.offset > offset && entry.request !== undefined)
       await appender.appendDeletion(await sparingLaterSamples(entry, { shard, offset }, deps), isTargetShard)
 
+  // The series that were opened in the appender, by the key of their labels
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
   try {
@@ -114,6 +115,7 @@ function deletionsIn(
   ownLedger: readonly LedgerEntry[],
   hiveLedger: readonly LedgerEntry[],
 ): Deletions {
+  // The deletion requests that affect these times, whether this replica or the hive has applied them
   const known = requestsOf([...ownLedger, ...hiveLedger].filter((entry) => overlaps(entry, times)))
   // The offset Infinity marks an entry whose record was lost with a log. It does not count as applied
   const appliedHere = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
@@ -197,6 +199,7 @@ async function append(
     }
   }
 
+  // `timeMs` is unused, because `times` has the time of each sample
   await appender.append({ length: at, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
 }
 

@@ -23,6 +23,7 @@ export type ShardReplicasDependencies = Readonly<{
   hiveLog: HiveLog
   log: SharedLog
   fetcher: ReplicaFetcher
+  /** Whether replicas fit on the disk: `admits` before a copy, and `keeps` after it. */
   diskRoom: Pick<DiskRoom, 'admits' | 'keeps'>
   /** Appends the samples that a replica received after an offset to the current log. */
   handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
@@ -50,9 +51,15 @@ export type Replica = {
   isOutdated: boolean
   /** The samples that only this outdated replica had are in the current log. */
   isHandedOver: boolean
-  /** This node has seen the planner prepare the replica's removal, so it was not removed during an absence. */
+  /**
+   * This node has seen the planner, which assigns replicas, prepare the replica's removal, so it was not removed during
+   * an absence.
+   */
   isRemovalPlanned: boolean
-  /** This node is removing itself from the table's list of the nodes that owe samples of a lost log. */
+  /**
+   * This node is removing itself from the table's list of the nodes that owe samples of a lost log. These may have
+   * samples that the new log lacks.
+   */
   isClearingOwed: boolean
 }
 
@@ -61,7 +68,10 @@ export type Work = Exclude<Replica['life']['state'], 'idle'>
 /** The state of the replicas, which work must check again after each wait. */
 export type LocalReplicas = Readonly<{
   of: (shard: ShardId) => Replica
-  /** What this node holds of the shard: nothing, or a current, former or outdated replica. */
+  /**
+   * What this node holds of the shard: nothing, or a replica. A `current` one follows the shard's current log, and an
+   * `outdated` one cannot. A `former` one follows a replaced log or is splitting, and will become one of the two.
+   */
   held: (shard: ShardId) => Held
   /** Whether the replica follows the shard's current log, and is not in the middle of a split. */
   matchesTable: (shard: ShardId) => boolean

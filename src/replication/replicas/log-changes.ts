@@ -14,6 +14,8 @@
 // of them starts the child's log.
 //
 // A log is intact if NATS has it, with all records that its replicas need in order to continue.
+//
+// `logOf(row)` is the `first` of the current log, and `row.ready` lists the nodes with in-sync replicas.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -93,6 +95,7 @@ type Decision = ReplicaPosition | null | 'undecided'
 
 /** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
+/** The time between polls while the table has no row for the child of a split. */
 const unlistedPollMs = 50
 
 export class LogChanges {
@@ -249,9 +252,11 @@ export class LogChanges {
     // An intact log only gets a new base, because the replica from which it continued is down.
     const isRebased = isIntact && base !== undefined
     const gone = await this.#goneRecords(shard, row, replica.offset, others, isRebased ? base : 0)
+    // These nodes may have records after the base. They owe the new log their samples, and queries warn until then.
     const nodes = owingNodes(row, membership.number, replica.offset, others)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
 
+    // A retired log was not lost, but left behind by a planned move of NATS
     const isPlanned = first === membership.retiredLogs?.[shard] && !isRebased
     const next = {
       first: isRebased ? first : this.#chooseLogStart(Math.max(replica.offset, first)),
@@ -284,6 +289,7 @@ export class LogChanges {
     if (others.isUnresponsive && waitedMs < absentPeerMs) return false
 
     // Among the nodes with the most records, the first in the table starts the log. It has `takeOverMs` to do so.
+    // `isBefore` means that the table lists that node before this one.
     const isBehind = others.positions.some(
       ({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore),
     )

@@ -16,6 +16,7 @@ import { ulidTimeMs } from '../../storage/tsdb/block/ulid.ts'
 
 export type LostDeletionsDependencies = Readonly<{
   workers: StorageWorkers
+  /** Reads one in-sync replica of each shard of the hive, whereas `workers` reads this node's replicas. */
   holders: SeriesHolders
   appender: LogAppender
   clock: Clock
@@ -41,6 +42,7 @@ export async function repeatLostDeletions(
   const nowMs = clock.nowMs()
   const isTargetShard = descendsFrom(shard, workers)
   const repeated = new Set<string>()
+  // `since` gives the time range of the samples after an offset, so 0 covers all of them
   const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
   // A lost deletion was requested between about the replica's newest sample and now. Its id is a ULID with that time
   const mayBeLost = (atMs: number): boolean =>
@@ -91,6 +93,7 @@ export async function sparingLaterSamples(
     throw new PromhiveError('UNAVAILABLE', `cannot repeat a deletion: no replica of shard ${since.shard} responds`)
 
   const { oldestMs = Infinity, ledger = [] } = statuses.find((status) => status.since !== undefined)?.since ?? {}
+  // The deletion's request, unless the shard's ledger has it
   const [missing] = missingFrom(requestsOf(ledger), requestsOf([deletion]))
 
   // A full repeat is safe if the shard has the deletion already, or if no later sample lies in the deleted range
@@ -111,7 +114,10 @@ export async function sparingLaterSamples(
   return oldestMs > missing.startMs ? { ...repeat, endMs: oldestMs - 1 } : recordOnly(missing)
 }
 
-/** Selects the shards that have the series of this node's replica, also after further splits. */
+/**
+ * Selects the shards that have the series of this node's replica, also after further splits. A shard has the series
+ * whose hash modulo its modulus is its number, and a split doubles the modulus.
+ */
 export function descendsFrom(shard: ShardId, workers: Pick<StorageWorkers, 'modulusOf'>): (other: ShardId) => boolean {
   const modulus = workers.modulusOf(shard)
   if (modulus === null) throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting or moving`, { shard })

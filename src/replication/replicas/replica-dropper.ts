@@ -3,6 +3,9 @@
 //
 // A gap is a time range of which a replica has missed the records. A replica that was built while this node was down
 // may have a gap whose samples are only here.
+//
+// A learner is a node that builds a replica. A read's `offsets` are those that the replicas must have applied before
+// they respond, and `total` is the number of shards.
 import { withLearner } from '../../../actors/membership/replica-changes.ts'
 import { requestDeadlineMs, slowRetryMs } from '../../../actors/membership/timers.ts'
 import { nodeOf, totalOf } from '../../../protocols/bus/cluster-table.ts'
@@ -44,6 +47,7 @@ export class ReplicaDropper {
 
   async drop(shard: ShardId, removal: Removal): Promise<void> {
     const { membership, workers, hiveLog, logger } = this.#deps
+    // Queries do not count on a replica whose state has the tag `moving`
     assert(mayDelete(membership, shard, removal), `a needed replica of shard ${shard} is deleted as ${removal.kind}`)
     assert(
       this.#local.of(shard).life.hasTag('moving'),

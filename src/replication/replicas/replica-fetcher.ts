@@ -6,6 +6,9 @@
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
 //
 // A transfer's id is called `copy` in messages.
+//
+// A foreign block has series of all shards, such as one that Prometheus wrote. A replica's manifest lists its blocks,
+// and its gaps: the time ranges of which it has missed records.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { checkRoom } from '../../core/ports/disk-reserve.ts'
@@ -28,6 +31,7 @@ export type ReplicaFetcherDependencies = Readonly<{
   disk: Disk
   clock: Clock
   dataDirectory: string
+  /** The hive's identity, which its blocks carry. */
   hive: string
   bytesPerSecond: number
   /** Whether replicas import their series from foreign blocks, so that foreign blocks need not be copied. */
@@ -51,6 +55,7 @@ type OfferedBlock = Readonly<{
 /** The files of the shard's own directory, mainly its head, are grouped like a block with this name. */
 const headGroup = ''
 
+/** Files are fetched in requests of this size. */
 const partBytes = 4 << 20
 const deadlineMs = 30_000
 /** The size of a file `tombstones` with only its header and checksum. */
@@ -138,6 +143,7 @@ export class ReplicaFetcher {
     offered: readonly OfferedBlock[],
   ): Promise<void> {
     const foreign = offered.filter(({ local }) => local === 'foreign')
+    // Of a block's files, only tombstones that are not empty can differ between its copies
     const tombstones = filesOf(foreign).filter((file) => !isIdentifiedBySize(file))
     const folder = `${staging}/deletions`
 

@@ -11,6 +11,7 @@ import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/sha
 import { blockNames, isDamaged, setAsideBlock } from '../../storage/tsdb/block/directory.ts'
 import { readMeta } from '../../storage/tsdb/block/meta.ts'
 
+/** `hive` is the hive's identity, which tells its blocks from those of another Promhive. */
 type Dependencies = Readonly<{ disk: Disk; dataDirectory: string; hive: string; workers: StorageWorkers }>
 
 export class ReplicaInstaller {
@@ -40,7 +41,8 @@ export class ReplicaInstaller {
     const sourceOffset = deletedUntilIn(`${staging}/shard`)
     const hasAllDeletions = sourceOffset === 0 || sourceOffset === deletedUntilIn(shardDirectory(dataDirectory, shard))
 
-    // The old head may have samples that the source has missed. Write it as blocks, because `#rescue` keeps only those
+    // A gap is a loss from missed records. The old head may have samples that the source, the node that was copied, has
+    // missed. Write it as blocks, because `#rescue` keeps only those
     if (manifest?.losses.some(isGap) === true)
       await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
         shard,
@@ -104,7 +106,8 @@ export class ReplicaInstaller {
     for (const name of disk.list(`${staging}/blocks`)) {
       const path = `${dataDirectory}/${name}`
       if (disk.exists(path) && isDamaged(disk, path)) setAsideBlock(disk, dataDirectory, name)
-      // A foreign block belongs to all shards, so the transfer of another shard may have placed it already.
+      // A foreign block, such as one that Prometheus wrote, belongs to all shards, so the transfer of another shard may
+      // have placed it already.
       if (!disk.exists(path)) disk.rename(`${staging}/blocks/${name}`, path)
     }
     disk.syncDirectory(dataDirectory)

@@ -5,16 +5,16 @@
 import { setup } from 'xstate'
 
 /**
- * What the table lists the node for in this shard. `ready`: an in-sync replica. `learning`: a learner. `partial`: a
- * partial replica, while all in-sync ones are down. `spare`: a partial replica, although a node with an in-sync replica
- * is alive again.
+ * What the table lists the node for in this shard. `ready`: an in-sync replica. `learning`: a learner, which builds a
+ * replica. `partial`: a partial replica, built from the log alone while all in-sync ones are down. `spare`: a partial
+ * replica, although a node with an in-sync replica is alive again.
  */
 export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
 /**
  * The replica that the node holds. `current`: it follows the shard's current log. `outdated`: it must be replaced,
  * because its records differ from those of the current log, or the log was trimmed past it. `former`: it still follows
- * a log that has been replaced, or its modulus differs from the table's during a split. No work starts for a former
- * replica until it becomes current or outdated.
+ * a log that has been replaced, or it has not yet the same series as in the table during a split. No work starts for a
+ * former replica until it becomes current or outdated.
  */
 export type Held = 'nothing' | 'outdated' | 'former' | 'current'
 
@@ -24,7 +24,10 @@ type Reconcile = Readonly<{
   held: Held
   /** The node is below its limit of simultaneous work on replicas, and has room for the replica if that is new. */
   mayCopy: boolean
-  /** The rule for deleting allows it (replica-removal.ts), and the planner is not about to hand the shard back. */
+  /**
+   * The rule for deleting allows it (replica-removal.ts), and the planner, which assigns replicas, is not about to hand
+   * the shard back.
+   */
   mayDrop: boolean
   /** The table relies on this replica, because the shard has no better one. */
   isLastResort: boolean
@@ -51,7 +54,10 @@ const reconcile = [
   { ...when(({ role, held, mayDrop }) => role === 'none' && held === 'current' && mayDrop), target: 'dropping' },
 ] as const
 
-/** In these states the replica serves queries only as a stale one, and its work is never interrupted. */
+/**
+ * In these states the replica serves queries only if no better one responds, with a warning, and its work is never
+ * interrupted.
+ */
 const moving = { tags: 'moving', on: { done: 'idle' } } as const
 
 export const replicaMachine = setup({ types: { events: {} as Reconcile | Readonly<{ type: 'done' }> } }).createMachine({

@@ -3,6 +3,8 @@
 //
 // The storage already calls them while it opens its replicas, when most parts of replication do not exist yet. A log is
 // identified by its first offset.
+//
+// The child of a split is the new shard that takes half of the series.
 import { busyPollMs } from '../../../actors/membership/timers.ts'
 import type { LogRecord } from '../../../cluster/ports.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
@@ -53,6 +55,7 @@ export class ReplicaRecovery implements OtherReplicas {
   readonly #deps: ReplicaRecoveryDependencies
   /** Moves replicas to a new log, after a split or when NATS has lost the old one. */
   readonly #logChanges: LogChanges
+  /** Notes that samples of this node's downtime may be missing, if the log and all other replicas are gone. */
   readonly #downtimeGaps: DowntimeGaps
   /** The offset of each replica's snapshot at the start, by shard. */
   readonly #snapshotOffsets: ReadonlyMap<number, number>
@@ -71,6 +74,7 @@ export class ReplicaRecovery implements OtherReplicas {
       afterSwitch: () => deps.parts()?.replicas.resumeWork(),
       discardedTo: (shard) => deps.records()?.log.writer(shard).discardedTo ?? 0,
       ackedTo: (shard) => deps.records()?.log.writer(shard).ackedTo ?? 0,
+      // `since` gives the time range of the samples after an offset, so 0 covers all of them
       newestMs: async (shard) =>
         (await deps.workers()?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
       isTorn: (shard, offset) => this.isTorn(shard, offset),
@@ -124,6 +128,7 @@ export class ReplicaRecovery implements OtherReplicas {
     return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
+  /** Whether a planned move of NATS has left this log behind, so that it was not lost. */
   isRetiredLog(shard: ShardId, log: Offset): boolean {
     return this.#deps.membership.retiredLogs?.[shard] === log
   }
@@ -133,6 +138,9 @@ export class ReplicaRecovery implements OtherReplicas {
     return shard < this.#deps.membership.table.rows.length
   }
 
+  /**
+   * Whether the table lists this node's replica as partial: built from the log alone, while all in-sync ones are down.
+   */
   isPartial(shard: ShardId): boolean {
     const { membership } = this.#deps
     return membership.table.rows[shard]?.partial?.includes(membership.number) === true

@@ -18,6 +18,7 @@ export function mayDelete(
   shard: ShardId,
   removal: Removal,
 ): boolean {
+  // The nodes with an in-sync replica, those that build one, and those with one that was built from the log alone
   const { ready, learning, partial = [] } = table.rows[shard]!
   switch (removal.kind) {
     case 'replaced':
@@ -29,14 +30,15 @@ export function mayDelete(
       if ([...ready, ...learning, ...partial].includes(number)) return false
       const isDrained = nodeOf(table, number)?.state !== 'member'
       const elsewhere = removal.inSync.filter((node) => ready.includes(node)).length
+      // `copies` is the configured number of replicas. A node that leaves the hive needs only one successor.
       return elsewhere >= (isDrained ? 1 : table.copies)
     }
   }
 }
 
 /**
- * Whether the planner is still moving replicas to this node, as it does after an absence. The node then keeps the
- * replicas that the table no longer lists for it, so that it need not download them again.
+ * Whether the planner, which assigns replicas, is still moving replicas to this node, as it does after an absence. The
+ * node then keeps the replicas that the table no longer lists for it, so that it need not download them again.
  */
 export function mayBeHandedBack(membership: Membership): boolean {
   const { table, number } = membership

@@ -6,6 +6,9 @@
 // current log, and first hands over the samples that only it has.
 //
 // `workers.hold` opens a replica, and `workers.holds` says whether one is open.
+//
+// In a shard's row of the table, `ready`, `learning` and `partial` list the nodes with in-sync replicas, the learners,
+// and the nodes with partial replicas. A gap is a time range of which a replica has missed the records.
 import { diskSpaceOf } from '../../../actors/membership/membership.ts'
 import { busyPollMs, requestDeadlineMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import { divergenceOf, owes, withNothingOwedBy, withReducedLoss } from '../../../cluster/placement/later-logs.ts'
@@ -94,6 +97,7 @@ export class ReplicaWork {
 
     fetcher.clear(shard)
     const { rows } = membership.table
+    // An empty replica that starts at the first offset of the current log, with the shard's present share of the series
     await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
 
     // A replica records a gap when it skips records. A lost log looks empty and has none to skip, so record the gap
@@ -273,6 +277,7 @@ export class ReplicaWork {
       logger.info({ shard, samples, from }, 'Samples that only this node had were sent to the other replicas')
     }
 
+    // The table no longer needs to list this node as having samples that the current log lacks
     await membership.changeRow(shard, (row) => withNothingOwedBy(row, membership.number))
     replica.isHandedOver = true
 

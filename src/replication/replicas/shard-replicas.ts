@@ -10,6 +10,10 @@
 // become either current or outdated.
 //
 // A replica is `moving` while it is being created, replaced or dropped.
+//
+// In a shard's row of the table, `ready` lists the nodes with in-sync replicas, `learning` those that build one
+// (learners), and `partial` those with a partial one. A shard's modulus says which series it has. It doubles when the
+// shard (the parent) splits off a child.
 import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -80,6 +84,7 @@ export class ShardReplicas {
     return membership.table.rows.flatMap(({ ready, learning, partial = [] }, shard) => {
       if (![...ready, ...learning, ...partial].includes(membership.number)) return []
       const { fetched: bytesFetched, all: bytesAll } = fetcher.progress.get(shard) ?? { fetched: 0, all: 0 }
+      // The number of records that the replica has yet to receive
       const behind = workers.holds(shard) ? Math.max(0, log.end(shard) - workers.receivedTo(shard)) : 0
       const isDamaged = workers.losses.uncovered.some(
         (loss) => loss.shard === shard && loss.isImport !== true && !isGap(loss),
@@ -207,6 +212,7 @@ export class ShardReplicas {
       return
     }
 
+    // A node `owes` samples while the table lists it as possibly having some that the new log lacks
     const hasNothingToHandOver = !workers.holds(shard) || this.matchesTable(shard)
     if (owes(row, number) && hasNothingToHandOver) this.#clearOwed(shard)
   }

@@ -7,6 +7,9 @@
 //
 // A base maps series refs to labels at one offset of a log. A sender needs one to start reading there, so each node
 // stores bases on its disk (`#basesFile`) while it has endpoints.
+//
+// An endpoint's position says how far a log was sent to it. `sent(shard)` is the value in NATS with the positions of
+// all endpoints, and with their `owner`: the node that sends.
 import { messageOf } from '../../core/base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../core/model/labels.ts'
@@ -137,6 +140,7 @@ export class HiveRemoteWrite {
    */
   async #startSenders(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, remoteWrite } = this.#deps
+    // From now on, NATS keeps the records that are not sent yet
     hiveLog.setRemoteWrite(true)
     this.#config = config
     const poll = (): void => void this.#poll()

@@ -49,16 +49,22 @@ function isLogLost(thrown: unknown, next: Offset): boolean {
   return failure?.kind === 'regressed' || (failure?.kind === 'truncated' && isLaterLog(failure.first, next))
 }
 
-/** Presents one shard to remote write as a single-shard log. `RetainedLog` documents the public members. */
+/** Presents one shard to remote write as a single-shard log. Its methods therefore ignore the argument `_shard`. */
 export class SentLog implements RetainedLog {
-  /** The series refs in the log stay valid when this node restarts, because other nodes write to the log too. */
+  /**
+   * On a single server, the offset up to which a restart has made the series refs invalid. Infinity marks a log that
+   * other nodes write to as well, whose refs stay valid.
+   */
   readonly endsAtOpen = [Infinity]
   /** Only for a metric. A stream in NATS has no segment files. */
   readonly segment = 0
   readonly isShared = true
   /** The shard's real number, for log messages. Remote write passes 0 as `_shard`. */
   readonly shardShown: number
-  /** The shard's modulus at the start of its log; 1 unless a split has created the shard. */
+  /**
+   * The shard's modulus at the start of its log, which says what share of the series it has; 1 unless a split has
+   * created the shard.
+   */
   readonly modulus: number
   readonly beginNew: number | undefined
   readonly pollMs = pollEveryMs
@@ -77,6 +83,7 @@ export class SentLog implements RetainedLog {
   #rebuiltAt = 0
   /** Count and size of all records received here. */
   #received = { records: 0, bytes: 0 }
+  /** Stops caching the records that the replica receives. */
   readonly close: () => void
 
   constructor(deps: SentLogDependencies) {
@@ -118,6 +125,7 @@ export class SentLog implements RetainedLog {
     return begin === 1 ? 0 : Math.max(begin + repeatedRecords, this.#rebuiltAt)
   }
 
+  /** Whether an offset lies before the current log, so that its record is of a lost log. */
   isRebuilt(offset: Offset): boolean {
     return offset < this.#logStart
   }
@@ -126,10 +134,12 @@ export class SentLog implements RetainedLog {
     return this.#recent[0]?.offset ?? Infinity
   }
 
+  /** The first offset of the current log. */
   get #logStart(): Offset {
     return this.#deps.hiveLog.writer(this.#deps.shard).logStart ?? 1
   }
 
+  /** Whether NATS has no room for more records. */
   get isFull(): boolean {
     return this.#deps.hiveLog.status.isFull
   }
@@ -205,6 +215,7 @@ export class SentLog implements RetainedLog {
     return this.#recent.at(-1)?.offset ?? this.#deps.log.end(this.#deps.shard)
   }
 
+  /** The oldest offset that NATS still has. */
   first(): Offset {
     return this.#deps.log.first(this.#deps.shard)
   }

@@ -9,6 +9,9 @@
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has
 // overwritten them. So only one node makes new requests. If the sender fails, its successor builds the same request
 // again from the two positions. A position has two numbers: an offset, and an entry within that record.
+//
+// A write shard is one of an endpoint's parallel senders. A base is a file that maps series refs to labels at one
+// offset, from which the log can be read. An incarnation is one run of a node, and its epoch grows with each start.
 import { crc32c } from '../../core/base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
 import { smallest } from '../../core/base/extremes.ts'
@@ -28,6 +31,7 @@ import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
  * samples that relabelling drops.
  */
 const idleWriteMs = 30_000
+/** Limits the attempts of one write to NATS. */
 const triesMax = 3
 
 type Endpoints = ReadonlyMap<string, Progress>
@@ -69,6 +73,7 @@ export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
   return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
 }
 
+/** Null if NATS has no progress for the shard. */
 export async function readSent(value: VersionedValue): Promise<VersionedSent | null> {
   const found = await value.read()
   return found === null ? null : { ...decodeSent(found.value), version: found.version }
@@ -168,7 +173,10 @@ export class SentPositions implements PositionStore {
     this.#version = version
   }
 
-  /** Makes this node the sender. Returns null if another node won the race. */
+  /**
+   * Makes this node the sender. Returns null if another node won the race. `before` is null if no progress is known.
+   * The write then names the version 0, and succeeds only while NATS has no value.
+   */
   static async take(deps: SentPositionsDependencies, before: VersionedSent | null): Promise<SentPositions | null> {
     const endpoints = before?.endpoints ?? new Map<string, Progress>()
     const version = await deps.value.write(
@@ -200,7 +208,7 @@ export class SentPositions implements PositionStore {
     const hasRequestEnded = [...this.#stored].some(
       ([key, stored]) => hasRequestInFlight(stored) && !hasRequestInFlight(endpoints.get(key) ?? stored),
     )
-    // Other shards' senders may be waiting for this shard's progress.
+    // Other shards' senders may be waiting for this shard's progress. The mark `unsent` shows it to them.
     const hasMarkMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
     const isOverdue = this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs
 

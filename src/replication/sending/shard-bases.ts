@@ -60,11 +60,13 @@ export class ShardBases {
     if (isOld && workers.appliedTo(shard) > newest) await this.#storeCurrent()
 
     // Of the bases that the sender has passed, only the newest is of use.
+    // Without progress, 0 keeps them all.
     const needed = progress === null ? 0 : firstNeededInLog(progress, logStart)
     while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
 
     // Thin out the rest, but keep the oldest and the newest.
     if (bases.length > basesMax) for (let i = 1; i < bases.length - 1; i += 2) file.removeBase(shard, bases[i]!)
+    // Keeps NATS from trimming the records after the oldest base
     hiveLog.keepFrom(shard, bases[0]! + 1)
   }
 
@@ -86,6 +88,7 @@ export class ShardBases {
 
     const { nodes, rows } = membership.table
     const { ready } = rows[shard]!
+    // In the order of asking: the sender, the nodes with in-sync replicas (`ready`), and all others
     const candidates = new Set([owner, ...ready, ...nodes.map(({ number }) => number)])
     for (const node of candidates) {
       if (node === noOwner || node === membership.number) continue

@@ -52,6 +52,7 @@ import { firstNeededInLog, newBaseAgeMs, ShardBases } from './shard-bases.ts'
 
 export type ShardSenderDependencies = Readonly<{
   shard: ShardId
+  /** The number of shards in the hive, which share the limits of remote write. */
   shards: number
   membership: Membership
   workers: StorageWorkers
@@ -61,6 +62,7 @@ export type ShardSenderDependencies = Readonly<{
   value: VersionedValue
   /** The progress of any shard in NATS. The child of a split must read that of its ancestors (split-sending.ts). */
   sent: (shard: ShardId) => VersionedValue
+  /** How far the senders of the other shards have got, so that all keep pace. */
   marks: UnsentMarks
   /** Stores the bases on this node's disk, and a copy of the progress at shutdown. */
   file: PositionsFile
@@ -102,7 +104,7 @@ const newlyStandingBy: State = { kind: 'standingBy', updatedMs: -Infinity }
 /** The facts from which `nextStep` decides. */
 export type SenderView = Readonly<{
   isSending: boolean
-  /** This process was sending, but another has taken over, or this one is fenced. */
+  /** This process was sending, but another has taken over, or this one is fenced: it may no longer act as a member. */
   isLost: boolean
   /** This node has an open replica of the shard. */
   isHeld: boolean
@@ -136,6 +138,7 @@ export function nextStep({
 
 export class ShardSender {
   readonly #deps: ShardSenderDependencies
+  /** Makes the new shard of a split (the child) wait until its parent has sent the older samples. */
   readonly #splits: SplitSending
   readonly #bases: ShardBases
   #config: SenderConfig
@@ -253,6 +256,7 @@ export class ShardSender {
   #followsParentLog(): boolean {
     const { shard, membership, workers } = this.#deps
     const split = membership.table.rows[shard]!.logs?.at(-1)
+    // `splitMs` marks a log that a split has begun, and `first` is its first offset
     return split?.splitMs !== undefined && workers.appliedTo(shard) < split.first - 1
   }
 
@@ -368,6 +372,7 @@ export class ShardSender {
       positions,
       otherShards: (key, section) => this.#deps.marks.besides(shard, key, section),
       announced: () => this.#bases.current(),
+      // Which samples the replica has rejected, so that only accepted ones are sent
       decisions: (_, from) => workers.decisions(shard, from),
       bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },
     })

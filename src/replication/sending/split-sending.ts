@@ -1,7 +1,7 @@
-// Keeps remote write in order across a split. A series that moves to the child has its older samples in the parent's
-// log and its newer ones in the child's, and each log has its own sender. Receivers reject samples that are out of
-// order, so the child sends nothing to an endpoint until its parent, and any earlier ancestor, has sent that endpoint
-// everything from before its split.
+// Keeps remote write in order across a split. A shard (the parent) gives half of its series to a new shard (the child).
+// A series that moves to the child has its older samples in the parent's log and its newer ones in the child's, and
+// each log has its own sender. Receivers reject samples that are out of order, so the child sends nothing to an
+// endpoint until its parent, and any earlier ancestor, has sent that endpoint everything from before its split.
 //
 // If NATS loses the parent's log before it is sent, the parent's sender rebuilds it from stored samples
 // (stored-records.ts). The parent's replicas no longer have the series that moved, so their samples are read from the
@@ -56,7 +56,7 @@ export class SplitSending {
 
   /**
    * The initial progress of a new shard: each of its parent's endpoints starts at `first`. Null if the parent has no
-   * stored progress.
+   * stored progress. No node is its owner yet, and the version 0 means that NATS has no value for it.
    */
   async initial(first: number): Promise<VersionedSent | null> {
     const { shard, sent } = this.#deps
@@ -79,6 +79,7 @@ export class SplitSending {
     const { membership, sent } = this.#deps
     // Walk up from this shard through its ancestors.
     for (let shard = this.#deps.shard; !this.#allowedKeys.has(key); shard = parentOf(shard)) {
+      // The log with which a split has begun this shard; undefined for a shard that the hive was founded with
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
 

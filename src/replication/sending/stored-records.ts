@@ -7,6 +7,9 @@
 // record's second:
 //
 //   lost log │ unused │ reserved: one offset for each second since 2020 │ range of the replacement log
+//
+// A record names its series by numbers (refs). Its publisher, the run of a node that wrote it, first announces the
+// labels of each ref.
 import { offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
@@ -77,6 +80,7 @@ export async function* storedRecords(
   const firstMs = Math.floor(oldestMs / 1000) * 1000
 
   const publisher = rebuildingPublisher + epoch
+  // The ref of each announced series, by the key of its labels
   const refs = new Map<string, number>()
   const builder = new WriteBatchBuilder()
   let sequence = 0

@@ -1,4 +1,4 @@
-// Gives this node's senders the progress of the other shards' senders, so that all keep pace
+// Gives this node's remote-write senders the progress of the other shards' senders, so that all keep pace
 // (src/storage/remote-write/pace.ts). The marks are read from the progress in NATS. Unlike a message, the stored
 // progress outlasts its sender, so the other shards also wait while a shard changes its leader.
 //
@@ -22,6 +22,7 @@ export class UnsentMarks {
   /** The progress that was read last. It stays in use while a shard's value cannot be read. */
   readonly #known = new Map<ShardId, Sent | null>()
 
+  /** @param sent the value in NATS that has a shard's progress. */
   constructor(clock: Clock, membership: Pick<Membership, 'table'>, sent: (shard: ShardId) => VersionedValue) {
     const read = async (shard: ShardId): Promise<void> => void this.#known.set(shard, await readSent(sent(shard)))
     this.#readAll = sharedRequest(clock, readIntervalMs + readIntervalPerShardMs * membership.table.rows.length, () =>
@@ -40,6 +41,7 @@ export class UnsentMarks {
 
     for (const [shard, sent] of this.#known) {
       if (sent === null) continue
+      // Usually one endpoint matches. While an endpoint is being renamed, all with its URL do.
       for (const progress of progressTo(sent, key, section)) {
         sentMs = Math.max(sentMs, progress.sentMs ?? 0)
         const { unsent } = progress

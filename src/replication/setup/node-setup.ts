@@ -34,6 +34,7 @@ export type NodeSetup = Readonly<{
       configurationOf: (node: NodeId) => string | undefined
       /** The number of targets that no other member knows; undefined while this node takes no work. */
       soleTargetCount: number | undefined
+      /** The targets of this node's configuration that no node scrapes, each with the reason. */
       unscrapedTargets: readonly UnscrapedTarget[]
     }>
 }>

@@ -114,10 +114,12 @@ export class ReceiverCheck {
   #machineDependentAddress(route: ServerRoute): Address | null {
     if (route.proxy.proxyFromEnvironment === true) return route.server
 
+    // The address that this node connects to: the proxy, if there is one
     const dialed = this.#deps.tester.proxyOf(route) ?? route.server
     return isLoopbackUrl(`tcp://${printAddress(dialed)}`) ? dialed : null
   }
 
+  /** Tests these routes, remembers the results, and returns the open ones. */
   async #openAmong(routes: readonly ServerRoute[]): Promise<ServerRoute[]> {
     let areOpen: boolean[] = []
     for (let start = 0; start < routes.length; start += connectionsMax) {

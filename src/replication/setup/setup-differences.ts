@@ -35,6 +35,7 @@ export function summaryOf({ settings, config, discovered, membership }: NodeSetu
 
   // A job's checksum is the sum of its targets' hashes, so their order does not matter
   const jobs = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
+  // `>>> 0` keeps the sum within 32 bits
   for (const { job, fullKeyHash = 0 } of discovered().targets.filter((target) => !isOfOneNode(target)))
     jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
 

@@ -38,7 +38,9 @@ const checkEveryMs = 10_000
  * Nodes discover a change at different times, so a difference counts only after it has stayed the same for this long.
  */
 const graceMs = 60_000
-/** Keeps a summary well below the largest message of NATS. */
+/**
+ * Limits the hashes of targets with the label `__promhive_node__`, to keep a summary well below NATS' largest message.
+ */
 const labelledTargetsMax = 10_000
 
 export class SetupWarnings {
@@ -175,6 +177,7 @@ export class SetupWarnings {
     for (const end of this.#cleanups) end()
   }
 
+  /** Publishes this node's summary, computes the warnings again, and logs those that are new. */
   #check(): void {
     const { bus, clock, logger, receivers } = this.#deps
     if (this.#hasSeveralMachines) void receivers.poll()
@@ -210,6 +213,7 @@ export class SetupWarnings {
     this.#warnings = list
   }
 
+  /** Warnings about targets that name this node in `__promhive_node__`, and write the same series as another node's. */
   #collisions(labelled: readonly WorkItem[]): RiskySetting[] {
     const { membership } = this.#deps
     return otherNodes(membership.table, membership.number).flatMap(({ number, name }) => {

@@ -81,7 +81,8 @@ export class AutoSplit {
       areAllMembersUp && shards === wantedShards(table) && shards < hiveShardsMax && allSupport(table, 'splits')
     const series = mayGrow ? await this.#mostSeries() : 0
 
-    // With no more nodes than replicas of a shard, every node has all series, and more shards would only add logs.
+    // With no more nodes than replicas of a shard (`copies`), every node has all series, and more shards would only add
+    // logs.
     this.#tooManyNodes.note(mayGrow && nodes.length > Math.max(shards, table.copies), clock.monotonicMs())
     this.#tooManySeries.note(series > shardSeriesMax, clock.monotonicMs())
     const isOutnumbered = this.#tooManyNodes.hasLasted(outnumberedForMs)

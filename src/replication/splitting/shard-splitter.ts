@@ -32,8 +32,8 @@ export type ShardSplitterDependencies = Readonly<{
 }>
 
 /**
- * The publisher id of markers. An id is a node number times `publisherEpochs`, plus an epoch. This node number collides
- * neither with real nodes nor with the aliases of fenced-exit.ts.
+ * The publisher id of markers. An id names the writer of a record: a node number times `publisherEpochs`, plus an epoch
+ * that grows with each start. This node number collides neither with real nodes nor with the aliases of fenced-exit.ts.
  */
 const markerPublisher = (2 ** 20 + 1) * publisherEpochs
 
@@ -80,6 +80,7 @@ export class ShardSplitter {
     const down = currentNodes(membership.table).filter(({ number }) => !membership.isAlive(number))
     if (down.length > 0) return `waiting until ${down.map(({ name }) => name).join(' and ')} responds or is drained`
 
+    // The nodes with an in-sync replica, those that build one, and those with one that was built from the log alone
     const { ready, learning, partial = [] } = rows[shard]!
     const space = diskSpaceOf(membership)
     const full = nodes.filter(({ number }) => ready.includes(number) && !space.fitsSplit(number, rows.length))
@@ -148,6 +149,7 @@ export class ShardSplitter {
       if (isDue && this.#isWorkingLeader(shard)) {
         // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that
         // stream.
+        // The child gets the next shard number, and `restart` creates its stream with the first offset 1.
         const child = total
         await log.restart(child, 1)
         await this.#appendMarker(shard, 2 * modulusOf(shard, total))
@@ -185,6 +187,7 @@ export class ShardSplitter {
   async #appendMarker(shard: ShardId, modulus: number): Promise<void> {
     const { log, clock } = this.#deps
     const marker = markModulus(new WriteBatchBuilder().encode(clock.nowMs()), modulus)
+    // The modulus serves as the sequence, because it grows with each split of the shard
     const outcome = await log.append(shard, marker, { publisher: markerPublisher, sequence: modulus })
     if ('why' in outcome) throw new PromhiveError('UNAVAILABLE', `cannot append to shard ${shard}: ${outcome.why}`)
   }

@@ -1,12 +1,15 @@
-// Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log
-// (shard-splitter.ts), but the writer learns of the split only later, from the table. Until then the writer still
-// appends the child's series to the parent's log, where the parent's replicas ignore them. So when the table lists a
-// child, the writer sends all unacked records of the parent to the child too.
+// Makes this node's writer follow the splits of shards, in which a parent gives half of its series to a new child. A
+// split takes effect at a marker in the parent's log (shard-splitter.ts), but the writer learns of the split only
+// later, from the table. Until then the writer still appends the child's series to the parent's log, where the parent's
+// replicas ignore them. So when the table lists a child, the writer sends all unacked records of the parent to the
+// child too.
 //
 // An ack lets the writer discard a record, so the ack is held back while the child may still need that record:
 //   - if the ack shows a split that the writer has not followed yet. Each ack carries the modulus of the replica that
 //     sent it.
 //   - while the parent's spooled records are being copied to a child (spool-split.ts).
+//
+// A shard has the series whose hash, modulo its modulus, is its number. A split doubles the modulus.
 import { firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
@@ -41,6 +44,7 @@ export class SplitWriter {
     const { membership, appender, hiveLog } = this.#deps
     while (appender.shards < membership.table.rows.length) {
       const child = appender.shards
+      // `logOf` is the first offset of the child's log
       hiveLog.writer(child).setLogStart(logOf(membership.table.rows[child]!))
       const firstResentSequence = appender.split()
       this.#passOn(child, firstResentSequence)
@@ -64,7 +68,10 @@ export class SplitWriter {
     })
   }
 
-  /** Passes an ack on to the log and the appender, or holds it back. */
+  /**
+   * Passes an ack on to the log and the appender, or holds it back. `refusals` are the rejected samples. `isPartial`:
+   * the ack is from a replica that lacks older samples.
+   */
   readonly onAck: OnApplied = (...ack) => {
     const { appender, hiveLog } = this.#deps
     const [shard, offset, refusals, isPartial, modulus] = ack

@@ -1,5 +1,6 @@
-// When a shard splits, copies its records in this node's spool to the child's spool. A record from before the split has
-// series of both shards, but the parent's replicas now ignore those of the child, so the record must go to both logs.
+// When a shard (the parent) splits, copies its records in this node's spool, where they wait for NATS, to the spool of
+// the new shard (the child). A record from before the split has series of both shards, but the parent's replicas now
+// ignore those of the child, so the record must go to both logs.
 //
 // New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have
 // applied a later record from the same publisher. For the same reason, it is harmless that a restart copies the records
@@ -18,7 +19,7 @@ import type { Spool } from '../spooling/spool.ts'
 
 export type SpoolSplitDependencies = Readonly<{
   spool: Pick<Spool, 'unapplied' | 'appendCopy' | 'show'>
-  /** Stores for the child the announcements that the copied records depend on (spooled-series.ts). */
+  /** Stores for the child the labels of the series that the copied records name only by refs (spooled-series.ts). */
   saveSeries: (parent: ShardId, child: ShardId) => Promise<void>
   clock: Clock
   logger: Logger
@@ -80,7 +81,8 @@ export class SpoolSplit {
     let hasCopied = false
 
     const copyRecord = async (record: HintedRecord): Promise<void> => {
-      // A record that was made after the split has none of the child's series.
+      // A record that was made after the split has none of the child's series. It has the doubled modulus, with which
+      // the child began.
       if (modulusOfRecord(record.bytes) >= firstModulusOf(child)) return
       if (!hasCopied) await saveSeries(parent, child)
       hasCopied = true
@@ -96,7 +98,7 @@ export class SpoolSplit {
 
     for await (const record of this.#spooledRecords(parent)) await copyRecord(record)
     for (const record of later) await copyRecord(record)
-    // Sends the copies to the child's replicas as hinted records, so that queries see them
+    // Sends the copies to the child's replicas directly, so that queries see them
     if (hasCopied) void spool.show(child)
   }
 

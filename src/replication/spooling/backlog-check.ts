@@ -1,5 +1,5 @@
-// Checks whether rules can read this node's new samples while it sends a large spool. If they cannot, the node leaves
-// its work to others (actors/membership/backlogged-nodes.ts).
+// Checks whether rules can read this node's new samples while it sends a large spool: the records that have waited on
+// its disk for NATS. If they cannot, the node leaves its work to others (actors/membership/backlogged-nodes.ts).
 //
 // Rules cannot read the samples if all replicas of a shard that keep up with its log still lack the spooled records.
 // The check polls the nodes over HTTP to find that out, and `confirmOwn` then marks this node as backlogged.

@@ -8,6 +8,9 @@
 // node has kept in blocks.
 //
 // On the wire, a request with hints has the kind `early`. Its response lists the shards whose hints were refused.
+//
+// A record is identified by its publisher (one run of a node) and its sequence. It names series by refs, whose labels
+// earlier records have announced. A partial replica was built from the log alone, while all in-sync ones were down.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
@@ -33,6 +36,7 @@ export type HintSenderDependencies = Readonly<{
   logger: Logger
 }>
 
+/** Limits the attempts of one delivery, which are `quickRetryMs` apart. */
 const triesMax = 4
 const quickRetryMs = 100
 const slowRequestMs = 250
@@ -120,6 +124,7 @@ export class HintSender {
     const { membership } = this.#deps
     const { ready, partial = [] } = membership.table.rows[shard]!
     const listed = [...ready, ...partial]
+    // `isTakenOver`: the node is dead or unreachable. `nodesWithFiles` have a replica that the table need not list.
     const areAllDown = listed.every((node) => membership.isTakenOver(node))
     return areAllDown ? [...new Set([...listed, ...nodesWithFiles(membership, shard)])] : listed
   }

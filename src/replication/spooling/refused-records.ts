@@ -3,8 +3,9 @@
 //
 // Six hours after a drained node was last heard of, the hive supersedes the node's last run with a made-up epoch
 // (departed-writers.ts). If the node starts after all, replicas refuse the records that this run has left in the spool.
-// Their samples were acknowledged, so they are written as foreign blocks before the spool removes the records. The
-// operator decides whether to import the blocks, because later deletions have not been applied to them.
+// Their samples were acknowledged, so they are written as foreign blocks (which belong to no shard) before the spool
+// removes the records. The operator decides whether to import the blocks, because later deletions have not been applied
+// to them.
 //
 // Most refusals lose nothing. The spool removes only whole files, so each start resends records that were applied long
 // ago, and that a later run of this node has superseded. Samples are at risk only if the superseding epoch belongs to
@@ -68,6 +69,7 @@ export class RefusedRecords {
     if (isOfOwnRun && !disk.exists(this.#markerOf(shard))) return
 
     const { first } = hiveLog.spool.unappliedRange(shard)
+    // The spool keeps the records until they are saved
     const release = hiveLog.spool.holdRecords(shard)
     this.#writing = this.#writing.then(async () => {
       if (await this.#keepUntilDone(shard, first, epoch)) release()
@@ -125,6 +127,9 @@ export class RefusedRecords {
     return false
   }
 
+  /**
+   * Writes the samples of the spooled records from the offset `from` on as blocks, unless this refusal loses nothing.
+   */
   async #keep(shard: ShardId, from: Offset, epoch: number): Promise<void> {
     const { membership, fenced, disk } = this.#deps
     const marker = this.#markerOf(shard)
@@ -140,7 +145,8 @@ export class RefusedRecords {
     }
     if (blocks > 0) this.#logKept()
 
-    // If this process is fenced, its own records are refused too, and are safe only once fenced-exit.ts has resent them
+    // If this process is fenced, because it is superseded itself, its own records are refused too, and are safe only
+    // once fenced-exit.ts has resent them
     if (membership.fence === null) disk.remove(marker)
     else fenced.then(() => disk.remove(marker)).catch(() => {})
   }
@@ -179,6 +185,7 @@ export class RefusedRecords {
   async #writeBlock(shard: ShardId, batch: readonly HintedRecord[]): Promise<number> {
     const { hiveLog, workers, disk } = this.#deps
     const first = batch[0]!
+    // Records name their series by refs, so the announcements of their labels go first
     const records = [...hiveLog.writer(shard).announcementsFor(first), ...batch]
     const unfinished = `${this.#directory}.tmp`
     disk.remove(unfinished)

@@ -1,6 +1,7 @@
-// Slows down the sending of one shard's spooled records after an outage. NATS takes a backlog faster than replicas
-// apply it, and a query waits until its replica has applied what was sent, so rules would stop for minutes. Sending
-// therefore pauses regularly until the replicas have caught up, and then leaves them some time for queries.
+// Slows down the sending of one shard's spooled records, which have waited on this node's disk during an outage of
+// NATS. NATS takes a backlog faster than replicas apply it, and a query waits until its replica has applied what was
+// sent, so rules would stop for minutes. Sending therefore pauses regularly until the replicas have caught up, and then
+// leaves them some time for queries.
 //
 // The spool numbers its records by offsets of its own. They differ from those of the shared log, which is in NATS.
 import { busyPollMs, replyMs } from '../../../actors/membership/timers.ts'
@@ -81,8 +82,8 @@ export class SpoolPace {
     const ackMsMax = lastAcked() === this.#ackedAtPause ? replyMs : applyMsMax
     if (awaitsAck() && waitedMs < ackMsMax) return true
 
-    // This node's replica may be the only one that has all spooled records as hints, so it must keep up to serve
-    // queries. If it is already far behind, as after a partition, queries do not read it.
+    // This node's replica may be the only one that has got all spooled records directly from the spool, so it must keep
+    // up to serve queries. If it is already far behind, as after a partition, queries do not read it.
     const applied = appliedHere()
     if (applied === null) return false
 

@@ -51,8 +51,9 @@ export const backlogRecordsMin = 100
 
 /** One shard's position in the spool. */
 type ShardPosition = {
-  /** Spool offsets of the last record that NATS has accepted, and of the last that a replica has applied. */
+  /** Spool offset of the last record that NATS has accepted. */
   sent: number
+  /** Spool offset of the last record that a replica has applied. */
   applied: Offset
   /** Spool offset of the last record that was removed. */
   trimmed: Offset
@@ -75,6 +76,7 @@ type ShardPosition = {
   newest: Readonly<{ id: RecordId; offset: Offset }> | null
   /** Resolves when `newest` includes the records of earlier runs. */
   readonly isLoaded: Promise<void>
+  /** Pauses the sending of a backlog, so that replicas keep up. */
   readonly pace: SpoolPace
 }
 
@@ -224,8 +226,9 @@ export class Spool {
   }
 
   /**
-   * Spools a copy of a parent shard's record for its child (spool-split.ts). The size limit does not apply: the
-   * parent's records are not removed until the copy is complete, so waiting for room could take forever.
+   * After a split, spools a copy of a record of the parent shard for the new shard (spool-split.ts). The size limit
+   * does not apply: the parent's records are not removed until the copy is complete, so waiting for room could take
+   * forever.
    */
   async appendCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
     const position = this.#positionOf(shard)
@@ -330,8 +333,8 @@ export class Spool {
   }
 
   /**
-   * Resends all records that no replica has applied. Called when a shard's log has been replaced, or this process has
-   * been superseded.
+   * Resends all records that no replica has applied. Called when a shard's log has been replaced, or a newer process of
+   * this node has superseded this one.
    */
   resend(shard: ShardId): void {
     const position = this.#positionOf(shard)

@@ -1,7 +1,7 @@
-// Stores on disk the announcements that spooled records depend on. A record names its series by refs, whose labels
-// earlier records have announced. If NATS loses those earlier records, a replica may not know the refs. A running
-// writer announces them again from memory (OpenSeries), but the spool outlives a restart, and then only this file has
-// the labels.
+// Stores on disk the announcements that spooled records, which wait on this node's disk for NATS, depend on. A record
+// names its series by refs, whose labels earlier records have announced. If NATS loses those earlier records, a replica
+// may not know the refs. A running writer announces them again from memory (OpenSeries), but the spool outlives a
+// restart, and then only this file has the labels.
 //
 // When a process first spools a record for a shard, it stores all its announcements for that shard, and with later
 // records only the new announcements. Announcements are stored as entries of OpenSeries, each with the series that one
@@ -59,8 +59,8 @@ export class SpooledSeries {
   }
 
   /**
-   * Copies the series of earlier runs from a parent shard to its child. Resolves when they are on disk, or the writes
-   * have failed.
+   * Copies the series of earlier runs from a shard that has split to the new shard. Resolves when they are on disk, or
+   * the writes have failed.
    */
   async inherit(parent: ShardId, child: ShardId): Promise<void> {
     for (const [publisher, series] of this.#earlier[parent] ?? []) {

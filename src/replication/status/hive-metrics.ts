@@ -20,6 +20,7 @@ function replacedLogs({ rows }: ClusterTable): number {
 }
 
 export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
+  // `isApart`: this node is partitioned, or the logs on NATS do not respond
   const { table, number, isApart } = membership
   const gauge = (
     name: string,
@@ -32,6 +33,7 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
     samples: samples.map(([labels, value]) => ({ suffix: '', labels, value })),
   })
   const alive = (node: ClusterNode): boolean => membership.isAlive(node.number)
+  // In a shard's row, `ready` lists the nodes with in-sync replicas, and `learning` those that build one
   const members = currentNodes(table)
 
   return [

@@ -40,6 +40,7 @@ export function clusterStatus(
   const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
   const space = diskSpaceOf(membership)
   const underWay = [...stepsLeft(membership, space), ...(details?.unsettled() ?? [])]
+  // Each node's share of the targets and rule groups, from 0 to 1
   const work = membership.workShares()
   const setupStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers' | 'soleTargets'> & ReceiverStatus => {
     const missingReceivers = details?.missingReceiversOf?.(node) ?? []
@@ -81,6 +82,7 @@ export function clusterStatus(
   }
 }
 
+/** The targets at loopback addresses that belong to this node's machine. */
 function localTargetStatus(homes: readonly LocalTargetHome[], node: number): Pick<ClusterNodeStatus, 'localTargets'> {
   const own = homes.filter(({ members }) => members.includes(node))
   return own.length === 0 ? {} : { localTargets: own.map(({ members: _, ...target }) => target) }
@@ -147,6 +149,9 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   return steps.length > 0 || isAsPlanned ? steps : ['shards are about to move']
 }
 
+/**
+ * While NATS lacks the hive's table, `here` lists the members whose heartbeats still arrive. Otherwise it is undefined.
+ */
 function missingTableSteps(membership: NodeMembership): string[] {
   const { table, here } = membership
   if (here === undefined) return []

@@ -1,4 +1,5 @@
-// The warnings of the hive's status about nodes that are alive, but cannot do all of their work.
+// The warnings of the hive's status about nodes that are alive, but cannot do all of their work. A node's spool is
+// where its records wait on its disk while NATS does not accept them.
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import type { SlowPart } from '../../../protocols/bus/heartbeat.ts'
 import type { ClusterNodeStatus } from '../../../protocols/http/cluster-responses.ts'
@@ -6,6 +7,7 @@ import type { ClusterNodeStatus } from '../../../protocols/http/cluster-response
 export function nodeWarnings(membership: NodeMembership, nodes: readonly ClusterNodeStatus[]): string[] {
   const live = nodes.filter(({ alive }) => alive)
   return [
+    // Failed internal checks of this node
     ...membership.invariants.warnings,
     ...slowNodes(membership).map(slowNodeText),
     ...live.filter(({ number }) => membership.fullNodes.has(number)).map(fullNodeText),

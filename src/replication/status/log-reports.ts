@@ -22,12 +22,14 @@ export function unsettledLogs(
   replicas: ShardReplicas,
 ): string[] {
   const { rows } = membership.table
-  // Nodes still owe these shards samples of a lost log. Each shard is counted only by its first in-sync replica's node
+  // Some nodes have samples of these shards' lost logs, and have yet to write them to the new logs. Each shard is
+  // counted only by its first in-sync replica's node
   const shardsLackingSamples = rows.filter(
     ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
   ).length
   // A replica follows no log while it waits for a new one, which is normal during a split
   const withoutLog = [...rows.keys()].filter((shard) => !workers.isFollowing(shard) && !replicas.isSplitting(shard))
+  // The replica is still in a log that a planned move of NATS has left behind
   const isMoving = (shard: number): boolean => {
     const retiredLog = membership.retiredLogs?.[shard]
     return retiredLog !== undefined && workers.positionOf(shard)?.log === retiredLog

@@ -16,6 +16,7 @@ const natsWeaknesses = {
 /**
  * @param isInPods whether the nodes run in Kubernetes. Pods with different addresses may share a machine, so only
  * different zones prove that the machines differ.
+ * @param nats `redundant` if NATS would survive the loss of a machine; otherwise its weakness, or `unknown`.
  */
 export function machineLoss(hive: HiveFacts, nats: NatsRedundancy, isInPods: boolean): MachineLoss {
   if (hive.cutOff) return verdict('unknown', 'This node has no contact to NATS')
@@ -41,6 +42,7 @@ function verdict(survives: MachineLoss['survives'], why = ''): MachineLoss {
  */
 function weaknessOf(hive: HiveFacts, domainOf: (node: ClusterNodeStatus) => string): string | null {
   const live = currentNodes(hive).filter(({ alive }) => alive)
+  // `ready` has the names of the nodes with an in-sync replica
   if (hive.shards.some(({ ready }) => !live.some(({ name }) => ready.includes(name))))
     return 'Some shards are unavailable already'
 
@@ -49,6 +51,7 @@ function weaknessOf(hive: HiveFacts, domainOf: (node: ClusterNodeStatus) => stri
     return live.length === 1 ? `Only ${namesOf(live)} is running` : 'All running nodes are on one machine'
 
   for (const nodes of domains) {
+    // Only losses that would forbid stopping these nodes count, and not those that are only warnings
     const loss = lossesWithout({ nodes, kind: 'stop' }, hive).find(({ isObstacle }) => isObstacle)
     if (loss !== undefined) return `Without ${namesOf(nodes)}, ${loss.consequence}`
   }

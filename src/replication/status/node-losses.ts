@@ -1,5 +1,7 @@
 // Finds what a hive would lack without some of its nodes. The status (machine-loss.ts), `ok-to-stop` and `drain` all
 // ask `lossesWithout`, so they cannot contradict each other. It needs only the hive's status, so tools can call it too.
+// In the status, a shard's `ready` has the names of the nodes with in-sync replicas. `cutOff` means that the node that
+// made the status has no contact to NATS.
 import { isNamedAfter, replaces } from '../../../cluster/placement/local-targets.ts'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import type { ClusterNodeStatus, ClusterStatus, LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
@@ -102,7 +104,7 @@ function isUnavailable(shard: ShardId, stopped: Nodes, remaining: Nodes, { shard
   const isComplete = ({ number }: ClusterNodeStatus): boolean =>
     reports?.get(number)?.incomplete.includes(shard) !== true
 
-  // With no other node in sync, the shard may depend on a stopped node even if that has only a partial replica
+  // With no other node in sync, the shard may depend on a stopped node even if its replica lacks older samples
   const inSync = remaining.filter(isInSync)
   if (inSync.length === 0) return true
   // If the replicas of the stopped nodes are incomplete too, the stop makes nothing worse
@@ -185,7 +187,7 @@ export function targetsWithoutMachine(
 
   const isNamedByInstance = (target: LocalTargetStatus): boolean =>
     target.nodeLabel === undefined && hive.nodes.some((node) => isNamedAfter(target, node))
-  // A replacement takes over all targets except those with the old node's name in `instance`
+  // A node that replaces the drained one takes over all targets except those with the old node's name in `instance`
   const lost = nodes.flatMap((old) => {
     const isReplaced = kind === 'drain' && others.some((node) => replaces(node, old))
     return lostWith(old).filter((target) => !isReplaced || isNamedByInstance(target))

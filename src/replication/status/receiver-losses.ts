@@ -19,11 +19,15 @@ export function receiverLosses(departing: Nodes, remaining: Nodes): Loss[] {
   return [...routeLosses(alive, remaining), ...deliveryLosses(alive, remaining)]
 }
 
-/** The addresses of the receivers to which a node cannot connect. */
+/**
+ * The addresses of the receivers to which a node cannot connect. `missingReceivers` has only those on loopback or
+ * behind a proxy from the environment. `unreachableReceivers` has all, but is set only once the node has tested all.
+ */
 const closedRoutesOf = (node: ClusterNodeStatus): readonly string[] =>
   node.unreachableReceivers ?? node.missingReceivers ?? []
 
 function* routeLosses(departing: Nodes, remaining: Nodes): Iterable<Loss> {
+  // A loss must affect all remaining nodes, so the list of the first one has all candidates
   for (const address of closedRoutesOf(remaining[0]!)) {
     const isClosedFor = (node: ClusterNodeStatus): boolean => closedRoutesOf(node).includes(address)
     if (!remaining.every(isClosedFor)) continue
@@ -47,6 +51,7 @@ function* deliveryLosses(departing: Nodes, remaining: Nodes): Iterable<Loss> {
     if (failures.length < remaining.length) continue
 
     const isRecent = failures.some(({ failedSecondsAgo }) => failedSecondsAgo < obstacleForSeconds)
+    // If no other node has delivered either, the receiver itself may be at fault
     const wasDelivered = failures.every(({ isDeliveredByOthers }) => isDeliveredByOthers)
     yield {
       consequence: `only nodes would remain whose last delivery to the receiver ${name} has failed`,

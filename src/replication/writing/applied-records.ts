@@ -31,6 +31,7 @@ export function acknowledge({ membership, acks, received }: Dependencies, record
   // A split creates the replica of a new shard before the table lists that shard.
   if (shard >= table.rows.length) return
 
+  // `acknowledges`: this node is the one that sends the shard's acks
   const mustWaitForDisk = acks.acknowledges(shard) && mayBeOnlyCopy(membership, record)
   const written = mustWaitForDisk ? received.writeSoon() : undefined
 
@@ -45,6 +46,7 @@ export function acknowledge({ membership, acks, received }: Dependencies, record
 /** Whether no other node can be assumed to have the record. */
 function mayBeOnlyCopy(membership: Membership, { shard, publisher }: AppliedRecord): boolean {
   const { ready } = membership.table.rows[shard]!
+  // `ready` lists the nodes with in-sync replicas
   const others = ready.filter((node) => node !== membership.number)
 
   // Another node's record proves that NATS delivers between nodes. For this node's own record, only a recent heartbeat

@@ -1,8 +1,9 @@
-// Frees the series of nodes that have left the hive. Replicas keep a writer's open series in memory until they apply a
-// record of the same node with a newer epoch, which normally follows a restart. A node that is gone sends no such
-// record. So once a removed node has been down for six hours, the planner appends an empty record in its name, with a
-// newer epoch, to each shard. Going through the log makes all replicas release the series at the same offset.
-// If the node returns after all, refused-records.ts keeps the samples of its spool.
+// Frees the series of nodes that have left the hive. Replicas keep the series that a writer has announced in memory
+// until they apply a record of the same node with a newer epoch (the number of one run of the node), which normally
+// follows a restart. A node that is gone sends no such record. So once a removed node has been down for six hours, the
+// planner (the live node with the lowest number) appends an empty record in its name, with a newer epoch, to each
+// shard. Going through the log makes all replicas release the series at the same offset. If the node returns after all,
+// refused-records.ts keeps the samples of its spool.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { every, type Clock } from '../../core/ports/clock.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
@@ -41,7 +42,8 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
 
 /**
  * Appends an empty record as `publisher` to each shard. Replicas then release the series of the same node's earlier
- * epochs, and refuse further records from those epochs. Returns whether NATS accepted all the records.
+ * epochs, and refuse further records from those epochs. Returns whether NATS accepted all the records. A publisher id
+ * is a node's number times `publisherEpochs`, plus an epoch.
  */
 export async function supersede(
   publisher: number,

@@ -1,5 +1,5 @@
-// What a fenced process does before it exits. It takes no more writes, but it may hold acknowledged samples that exist
-// nowhere else. How it saves them depends on why it is fenced:
+// What a fenced process, one that may no longer act as a member of its hive, does before it exits. It takes no more
+// writes, but it may hold acknowledged samples that exist nowhere else. How it saves them depends on why it is fenced:
 //
 //   superseded   Replicas refuse its records: a newer incarnation of its node has started, or the hive has given up the
 //                node (departed-writers.ts). It resends the unacked ones under an alias: a publisher id of no node.
@@ -38,6 +38,7 @@ export type FencedExitDependencies = Readonly<{
   random: Random
   logger: Logger
   dataDirectory: string
+  /** What the blocks do not say about their storage, such as its external labels in a bucket. */
   origin: SealDependencies['origin']
 }>
 
@@ -124,6 +125,7 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
         records: await hiveLog.writer(shard).unapplied(),
         directory,
       })
+    // `false` does not skip the heads
     await workers.snapshotTo(directory, false)
   }
 

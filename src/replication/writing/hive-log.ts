@@ -29,6 +29,7 @@ export type HiveLogDependencies = Readonly<{
   spool: Pick<SpoolDependencies, 'log' | 'bytes' | 'bytesMax' | 'show' | 'appliedHere'>
   /** Stores the labels of the series that spooled records refer to. */
   series: SpooledSeries
+  /** The copy on this node's disk of the records that its replicas receive. */
   received: ReceivedRecords
   clock: Clock
   logger: Logger
@@ -39,7 +40,7 @@ type ShardState = {
   readonly writer: ShardWriter
   /** The first offset that the local replica would need after a restart; undefined without a replica. */
   replicaNeeds: Offset | undefined
-  /** The first offset that remote write needs. */
+  /** The first offset that remote write needs; 0 for the whole log. */
   remoteWriteNeeds: Offset
   /** Remote write's reader of the records that the local replica receives. */
   listener: ((record: LogRecord) => void) | null
@@ -64,6 +65,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
     const send: Log['append'] = (shard, bytes, { publisher, sequence }) =>
       this.writer(shard).send({ publisher, sequence, bytes })
+    // Stores the labels that the child's spooled records need. `false` keeps those that are stored already.
     const saveSeries = async (parent: ShardId, child: ShardId): Promise<void> => {
       await series.inherit(parent, child)
       await series.save(child, this.#announcer!.publisher, this.#announcer!.openSeries(child), false)

@@ -22,11 +22,13 @@ export type ReceivedRecordsDependencies = Readonly<{
   directory: string
   clock: Clock
   logger: Logger
+  /** The size at which a new file begins. Default: `fileBytesDefault`. */
   fileBytes?: number
 }>
 
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
+/** 'PHRR', little-endian. */
 const magic = 0x52524850
 const version = 1
 const fileHeadBytes = 8
@@ -145,6 +147,7 @@ export class ReceivedRecords {
 
   async #writePart(): Promise<void> {
     const part = this.#next
+    // The part has no entries
     if (part.length === partHeadBytes) return
 
     this.#next = this.#spare
@@ -232,6 +235,7 @@ export class ReceivedRecords {
 
   /** Forgets a shard whose replica is gone: a later replica may begin at another offset. */
   forget(shard: ShardId): void {
+    // As if a snapshot covered all its records
     this.saved(shard, Infinity)
     this.#snapshotTo.delete(shard)
     this.#receivedTo.delete(shard)

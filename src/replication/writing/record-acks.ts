@@ -17,6 +17,9 @@
 // Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack
 // has the epoch of the node's newest incarnation that the replica has seen. An older incarnation learns from the epoch
 // that it is superseded, and ignores the ack.
+//
+// A publisher id names the run that wrote a record: its node's number times `publisherEpochs`, plus the run's epoch. A
+// superseded process is fenced: it may no longer act as a member.
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects, type AckBatch } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
@@ -35,10 +38,10 @@ import {
 import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 
 /**
- * `refusals`: the samples that the replica has rejected; null if none.
- * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
- * `modulus`: tells which series the replica has; 1 if the hive has never split. If the shard was split after the record
- * was written, the ack covers only the series that stayed in the shard (split-writer.ts).
+ * `refusals`: the samples that the replica has rejected; null if none. `isPartial`: the ack is from a replica without
+ * older samples, which may have accepted some that in-sync ones reject. `modulus`: tells which series the replica has;
+ * 1 if the hive has never split. If the shard was split after the record was written, the ack covers only the series
+ * that stayed in the shard (split-writer.ts).
  */
 export type OnApplied = (
   shard: ShardId,
@@ -137,6 +140,7 @@ export class RecordAcks {
 
   #noteIfSuperseded(shard: ShardId, refusals: Uint32Array | null): void {
     const epoch = supersededBy(refusals)
+    // 0 means that no newer run has superseded the record
     if (epoch === 0) return
     this.#supersedingEpochs.set(shard, epoch)
     this.#onSuperseded(shard, epoch)
@@ -172,6 +176,7 @@ export class RecordAcks {
 
   #queueForHeartbeats({ shard, offset, refusals, publisher, modulus }: Omit<Ack, 'isPartial'>): void {
     const { table, number } = this.#membership
+    // `ready` lists the nodes with in-sync replicas
     const isPartial = !table.rows[shard]!.ready.includes(number)
     const ack = { shard, offset, refusals, publisher, isPartial, modulus }
     if (!this.#membership.isPartitioned && this.#awaitingHeartbeats.length === 0) return this.#queueForOldLeader(ack)

@@ -215,6 +215,7 @@ export class ShardWriter {
     const before = this.#logStart
     if (before === first) return
     this.#logStart = first
+    // From now on, an append that gets an offset below `first` does not count as stored
     this.#deps.log.expect(this.#shard, first)
     if (before === null) return
 
@@ -346,6 +347,7 @@ export class ShardWriter {
     const outcome = failure ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
 
     status.noteAppend(outcome, startMs)
+    // An `ambiguous` append may or may not be stored, as after a timeout. The durations show a slow NATS server.
     if (outcome.kind === 'ok' || outcome.kind === 'ambiguous')
       status.onAppend(this.#shard, clock.monotonicMs() - startMs)
     if (outcome.kind === 'ok') this.#written = outcome.offset

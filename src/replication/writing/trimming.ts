@@ -1,7 +1,7 @@
 // Trims the shard logs in NATS, by removing the records that no node needs any more. Every node periodically publishes
 // the first offset that it still needs of each shard. The first node in the table's list of a shard's in-sync replicas
-// then trims the log up to the lowest offset of all in-sync replicas and learners, once each of them has published an
-// offset.
+// then trims the log up to the lowest offset of all in-sync replicas and learners (nodes that build a replica), once
+// each of them has published an offset.
 //
 // A node that is down holds back the log for a while, because its replica will need the records to catch up. After
 // that it is ignored, and if it was the trimming node, the next node in the list takes over.
@@ -54,8 +54,8 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
 
   const stop = every(clock, housekeepingEveryMs, () => {
     const { number, table, fence } = membership
-    // A fenced process must not report offsets for its node, because a newer process of that node may need other
-    // records.
+    // A fenced process, which may no longer act as a member, must not report offsets for its node, because a newer
+    // process of that node may need other records.
     if (fence !== null) return
 
     const needs = table.rows.flatMap((_, shard) =>

@@ -27,6 +27,7 @@ export function withoutServerAddress(
 }
 
 export function alertContext(state: ScrapingState): AlertContext {
+  // The targets come in pairs, of which `own` is Promhive's. It is missing if only Prometheus has the target.
   const targets = state.targets.flatMap(({ own }) => own ?? [])
   const intervalsByJob = new Map(
     targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]),
@@ -34,7 +35,9 @@ export function alertContext(state: ScrapingState): AlertContext {
   return { toleranceMs: toleranceOf(state, intervalsByJob), handicap: handicapOf(state, intervalsByJob) }
 }
 
-/** How much earlier or later than in Prometheus an alert may change its state. */
+/**
+ * How much earlier or later than in Prometheus an alert may change its state. `facts` has the settings of Prometheus.
+ */
 function toleranceOf(
   { groups, facts }: ScrapingState,
   intervalsByJob: ReadonlyMap<string, number>,
@@ -55,7 +58,9 @@ function toleranceOf(
 
 /** Why the trial may have lacked the samples for an alert; '' if it had them. */
 function handicapOf(state: ScrapingState, intervalsByJob: ReadonlyMap<string, number>): AlertContext['handicap'] {
+  // The names of the rules that lack samples from before the trial, and of those that depend on them
   const impaired = impairedRules(state)
+  // Why Prometheus may have sources of series that the trial lacks, such as skipped jobs; null if it has none
   const whyMissing = whySeriesAreMissing(state)
   const skippedJobs = new Set(state.skipped.map(({ labels }) => labelValue(labels, 'job')))
 

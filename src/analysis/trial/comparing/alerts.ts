@@ -26,8 +26,8 @@ type Episode = {
   /** Whether any of its mismatches has had a doubt. */
   hadDoubt: boolean
   /**
-   * The streak of its rule's one-sided alerts that this episode belongs to. Null until the episode has ended, and also
-   * if it fired on both servers or had a doubt.
+   * The streak that this episode belongs to: consecutive alerts of its rule that have fired on the same single server.
+   * Null until the episode has ended, and also if it fired on both servers or had a doubt.
    */
   streak: Streak | null
   /** Null while nothing speaks against equality. */
@@ -61,10 +61,12 @@ const endedMax = 2_000
 const outagesMax = 100
 
 export class AlertComparison {
+  /** The episodes that have not ended, by the key of their labels. */
   readonly #open = new Map<string, Episode>()
   readonly #ended: Episode[] = []
   readonly #oneSided = new OneSidedAlerts()
   readonly #outages: Outage[] = []
+  /** The time of the previous check; null before the first. */
   #checkedMs: number | null = null
   #isUnreachable = false
 
@@ -126,6 +128,7 @@ export class AlertComparison {
     this.#ended.splice(Math.max(0, oldestHarmless), 1)
   }
 
+  /** Counts an ended episode for or against a streak of its rule. One with a doubt says nothing about a streak. */
   #noteSides(episode: Episode): void {
     const [own, other] = episode.sides
     const firedOnlyIn = own === null ? 'Prometheus' : other === null ? 'Promhive' : null
@@ -182,6 +185,7 @@ function areApart(aMs: number | undefined, bMs: number | undefined, toleranceMs:
 function updateSides(episode: Episode, { own, other, nowMs, hasGap }: Observation): void {
   const { sides } = episode
   for (const [i, alert] of [own, other].entries()) {
+    // False also if the side is null, because `untilMs` is then undefined
     const wasFiring = sides[i]?.untilMs === null
     if (isFiring(alert) === wasFiring) continue
     sides[i] = { fromMs: sides[i]?.fromMs ?? nowMs, untilMs: isFiring(alert) ? null : nowMs }
@@ -195,6 +199,7 @@ function findDoubt(episode: Episode, observation: Observation, context: AlertCon
   if (areApart(own?.activeAtMs, other?.activeAtMs, toleranceMs))
     return 'It is active in both, but its "for" began at different times, as after a late or missing scrape.'
 
+  // 0 stands in for a server on which the alert is not active, and is near no outage
   const beginningsMs = [nowMs - episode.mismatchMs, own?.activeAtMs ?? 0, other?.activeAtMs ?? 0]
   return episode.lastingDoubt || outageDoubt(beginningsMs, outages, toleranceMs) || context.handicap(episode.labels)
 }

@@ -3,6 +3,7 @@
 import type { TrialReport } from '../../../../protocols/http/trial.ts'
 
 export type ProcessUsage = Readonly<{ cpuSeconds: number; memoryBytes: number }>
+/** `samplesRead` counts the samples that the trial has read from Prometheus so far. */
 export type CostReading = Readonly<{ atMs: number; ours: ProcessUsage; theirs: ProcessUsage; samplesRead: number }>
 /** The time between two readings, and the CPU seconds that Promhive (`ours`) and Prometheus (`theirs`) used in it. */
 type Period = Readonly<{ ms: number; ours: number; theirs: number }>
@@ -19,10 +20,11 @@ export class CostComparison {
   note(reading: CostReading | null): void {
     const last = this.#last
     this.#last = reading
+    // Skip the period if one of its readings is missing, or if samples were read in it
     if (last === null || reading?.samplesRead !== last.samplesRead) return
 
     const theirs = reading.theirs.cpuSeconds - last.theirs.cpuSeconds
-    // Prometheus has restarted, or does not show its CPU time
+    // Prometheus has restarted, or does not show its CPU time, which is then NaN
     if (!(theirs >= 0)) return
 
     this.#periods.push({ ms: reading.atMs - last.atMs, ours: reading.ours.cpuSeconds - last.ours.cpuSeconds, theirs })

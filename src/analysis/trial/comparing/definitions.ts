@@ -1,5 +1,5 @@
-// Compares the rules that the trial has loaded with those that Prometheus runs. Paths of files may differ, and are
-// ignored.
+// A trial runs Promhive beside a Prometheus. This compares the rules that Promhive has loaded (`ours`, `own`) with
+// those that Prometheus runs (`theirs`, `other`). Paths of files may differ, and are ignored.
 import type { RuleGroupStatus } from '../../../../protocols/bus/status.ts'
 import type { Comparison } from '../../../../protocols/http/trial.ts'
 import { printDuration } from '../../../core/model/duration.ts'
@@ -16,6 +16,7 @@ export function compareDefinitions(
   theirs: readonly RuleGroupStatus[],
   features: PromqlFeatures,
 ): Comparison[] {
+  // The rules of Prometheus by name. Each is removed when it is paired with one of Promhive.
   const unmatched = Map.groupBy(definitionsOf(theirs, features), ({ name }) => name)
   const found: Comparison[] = []
   const differs = (name: string, detail: string): void =>
@@ -44,6 +45,7 @@ export function compareDefinitions(
   return found
 }
 
+/** A sentence for each setting that differs. */
 function changesOf({ parts: ours }: Definition, { parts: theirs }: Definition): string[] {
   return Object.keys({ ...ours, ...theirs })
     .filter((key) => (ours[key] ?? '') !== (theirs[key] ?? ''))

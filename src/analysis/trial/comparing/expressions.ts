@@ -1,6 +1,7 @@
 // Lets the engines of Promhive (`ours`) and Prometheus (`theirs`) evaluate an expression on the samples of Prometheus,
 // and compares the results. A difference is reported as such only if arriving samples, rounding and known changes
-// between versions of Prometheus do not explain it.
+// between versions of Prometheus do not explain it. This is a part of a trial, which runs Promhive beside a Prometheus.
+// The verdict `version` means that such a change explains the difference, and `unknown` that the results prove nothing.
 import { isDifference, trialPath, type Outcome } from '../../../../protocols/http/trial.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { callsHoltWinters } from '../../../config/version-changes/applicable.ts'
@@ -17,6 +18,7 @@ import { firstDifference, pointsOf, type Points } from './results.ts'
 export type QueryRange = Readonly<{ startMs: number; endMs: number; stepMs: number }>
 /** Returns the `data` of the query API. */
 export type Evaluator = (query: string, range: QueryRange) => Promise<unknown>
+/** `version` is that of Prometheus. */
 export type Engines = Readonly<{ ours: Evaluator; theirs: Evaluator; version: string; features: PromqlFeatures }>
 
 export const notCompared = (detail: string): Outcome => ({ verdict: 'unknown', detail })
@@ -59,6 +61,7 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
     // Throws if Prometheus fails too, which is no difference
     await engines.theirs(query, range)
     const links = resultLinks(query, range.endMs)
+    // Prometheus 3 has renamed the function `holt_winters`
     return callsHoltWinters(query)
       ? { verdict: 'version', ...describeChange('holtWinters'), links }
       : { verdict: 'different', detail: `Only Promhive fails: ${messageOf(thrown)}`, links }
@@ -116,7 +119,8 @@ async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines
 
 /**
  * Rewrites the expression to avoid one known change after another, and returns the change after which the engines
- * agree; null if they never do. The rewrites add up, because several changes may affect one expression.
+ * agree; null if they never do. The rewrites add up, because several changes may affect one expression. Some also move
+ * the steps of the query, by `shiftMs`.
  */
 async function knownCause(
   original: Expr,

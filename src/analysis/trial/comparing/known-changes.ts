@@ -1,5 +1,6 @@
-// Reasons for which two correct engines may differ. That an expression could be affected proves nothing. So each reason
-// has a rewrite that avoids it, and counts only if both engines agree on the rewritten expression.
+// Reasons for which the PromQL engines of Promhive and of a Prometheus may differ although both are correct. That an
+// expression could be affected proves nothing. So each reason has a rewrite that avoids it, and counts only if both
+// engines agree on the rewritten expression.
 import type { Outcome } from '../../../../protocols/http/trial.ts'
 import { describeChange, versionChanges, type VersionChangeId } from '../../../config/version-changes/changes.ts'
 import type { Expr } from '../../../promql/ast.ts'
@@ -14,6 +15,7 @@ type KnownChange = Outcome &
     shiftMs?: number
   }>
 
+/** The fields for a documented change between versions of Prometheus: its first version, description and remedy. */
 const changed = (id: VersionChangeId) => ({
   since: versionChanges[id].since,
   verdict: 'version' as const,
@@ -22,7 +24,7 @@ const changed = (id: VersionChangeId) => ({
 
 export const knownChanges: readonly KnownChange[] = [
   {
-    // Applies to all versions
+    // Applies to all versions. The rewrite removes the selection, so that all ranked series are compared.
     since: [Infinity, 0],
     verdict: 'unknown',
     detail: 'Both rank the same values, but select other series. PromQL leaves the choice among equal values open.',

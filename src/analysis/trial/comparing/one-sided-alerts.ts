@@ -1,5 +1,6 @@
-// Finds the rules whose brief alerts keep firing on the same single server. One such alert may be chance, because the
-// servers scrape and evaluate at different moments. But chance does not always favour the same server.
+// A trial runs Promhive beside a Prometheus. This finds the rules whose brief alerts keep firing on the same single
+// server. One such alert may be chance, because the servers scrape and evaluate at different moments. But chance does
+// not always favour the same server.
 import type { Outcome } from '../../../../protocols/http/trial.ts'
 
 /** An alert that has ended. `firedOnlyIn` is null if it has fired on both servers. */
@@ -13,11 +14,13 @@ export type EndedAlert = Readonly<{
 /** Consecutive alerts of a rule that have fired only on `server`. The last one has ended at `untilMs`. */
 export type Streak = { readonly server: string; times: number; untilMs: number }
 
+/** A streak of this length counts as a difference between the servers. */
 const timesMin = 3
 
 export class OneSidedAlerts {
-  /** Both are by the name of the rule. */
+  /** The running streak of each rule, by its name. */
   readonly #current = new Map<string, Streak>()
+  /** The latest streak of each rule that has reached `timesMin`. It stays after the streak has ended. */
   readonly #differences = new Map<string, Streak>()
 
   /** Returns the streak that the alert is part of, which may grow later. Null if it has fired on both servers. */

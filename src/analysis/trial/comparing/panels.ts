@@ -1,7 +1,8 @@
 // The queries of a dashboard's panels, with one value for each variable. Both engines get the same text, so the value
 // need not be the one that a browser would choose. It only has to select some series.
 //
-// A trial runs these queries in the engines of Promhive and Prometheus, and compares the results (../query-rounds.ts).
+// A trial, in which Promhive runs beside a Prometheus, runs these queries in the engines of both, and compares the
+// results (../query-rounds.ts).
 import { variableReference } from '../../../../protocols/http/dashboards/syntax.ts'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { parseDuration, printDuration } from '../../../core/model/duration.ts'
@@ -26,15 +27,18 @@ export async function panelQueries(
 
   for (const variable of dashboard.variables) {
     const value = await valueOf({ ...variable, query: filled(variable.query) }, range, prometheus)
+    // The value goes into a PromQL string, so its backslashes are doubled
     if (value !== undefined) values.set(variable.name, value.replaceAll('\\', '\\\\'))
   }
 
   return dashboard.panels.flatMap(({ title, path, queries, missing }): NamedQuery[] => {
     const name = `${dashboard.title} › ${title || path}`
+    // `missing` says why the panel cannot be drawn completely. It is '' for one that simply needs no query.
     if (queries.length === 0 && missing !== '')
       return [{ name, query: '', range, problem: 'The panel has no query for Prometheus.' }]
     return queries.map(({ ref, expr, isRange }) => {
       const query = filled(expr)
+      // A variable whose reference is still in the query has got no value
       const unresolved = dashboard.variables.find((one) =>
         query.matchAll(variableReference).some((found) => found.includes(one.name)),
       )
@@ -48,6 +52,7 @@ export async function panelQueries(
   })
 }
 
+/** The values of Grafana's built-in variables, such as `$__rate_interval` and `$__range_s`. */
 function timeVariables({ startMs, endMs, stepMs }: QueryRange, scrapeIntervalMs: number): Map<string, string> {
   const lengths = {
     __interval: stepMs,

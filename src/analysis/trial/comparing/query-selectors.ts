@@ -1,6 +1,6 @@
-// A trial compares a query in two ways: whether both engines give the same result on the samples of Prometheus, and
-// whether its selectors find the same series in the storages of both servers. This file lists the selectors of each
-// query, and combines the two verdicts.
+// A trial runs Promhive beside a Prometheus. It compares a query in two ways: whether both engines give the same result
+// on the samples of Prometheus, and whether its selectors find the same series in the storages of both servers. This
+// file lists the selectors of each query, and combines the two verdicts.
 import type { RuleGroupStatus } from '../../../../protocols/bus/status.ts'
 import { isDifference, type Outcome } from '../../../../protocols/http/trial.ts'
 import { allFeatures, parseExpr } from '../../../promql/parse/parse.ts'
@@ -9,8 +9,9 @@ import { exactName, usuallyEmpty } from '../../../alerting/rules/selectors/needs
 import type { Selector } from '../../../alerting/rules/selectors/stored-series.ts'
 
 /**
- * Includes the selectors of the recording rules that a query reads, before its own. Such a rule also reads the earlier
- * samples of Prometheus, so it would hide a lost metric for as long as its window lasts.
+ * The selectors of each query, preceded by those of the recording rules that it reads. In a trial, such a rule also
+ * reads samples that Prometheus stored before the trial began. Its output would thus hide for as long as its range
+ * lasts that Promhive lacks one of its inputs.
  */
 export function selectorsByQuery(
   queries: readonly string[],
@@ -36,6 +37,7 @@ export function selectorsByQuery(
 
 /** A query is equal only if the engines agree, and each of its selectors finds the same series. */
 export function combinedOutcome(ofEngines: Outcome, ofSelectors: readonly Outcome[]): Outcome {
+  // Both `different` and `version`, which a change between versions of Prometheus explains, are differences
   const difference = ofSelectors.find(isDifference)
   if (difference !== undefined) {
     if (!isDifference(ofEngines)) return difference

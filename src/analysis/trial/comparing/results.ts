@@ -1,4 +1,5 @@
-// Finds the first difference between two results of the query API.
+// Finds the first difference between two results of the query API: that of Promhive (`ours`), and that of Prometheus
+// (`theirs`).
 import { labelsFromObject, printSeries } from '../../../core/model/labels.ts'
 
 type Point = readonly [seconds: number, value: unknown]
@@ -20,6 +21,7 @@ export type Points = ReadonlyMap<string, ReadonlyMap<number, unknown>>
 const relativeErrorMax = 1e-10
 const absoluteErrorMax = 1e-13
 
+/** Converts the field `data` of a response. */
 export function pointsOf(data: unknown): Points {
   const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
   const all =
@@ -61,6 +63,7 @@ function shown(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
 }
 
+/** Compares numbers, which the API writes as texts, up to rounding, and histograms field by field. */
 function isSame(a: unknown, b: unknown): boolean {
   if (a === b) return true
   if (typeof a === 'string' && typeof b === 'string') return isClose(Number(a), Number(b))

@@ -1,5 +1,6 @@
-// Compares the results of a rule. An alerting rule is quiet at almost any instant, also if it can never fire. So its
-// earlier evaluations are compared too, and the contents of ranges in which a single sample makes the difference.
+// Compares the results of a rule in the engines of Promhive and of the Prometheus beside it, both on the samples of
+// Prometheus. An alerting rule is quiet at almost any instant, also if it can never fire. So its earlier evaluations
+// are compared too, and the contents of ranges in which a single sample makes the difference.
 import { isDifference, type Outcome } from '../../../../protocols/http/trial.ts'
 import { atInstant } from '../engines.ts'
 import { shortRangeText, type ShortRange } from '../short-ranges.ts'
@@ -10,6 +11,7 @@ export type ComparedRule = Readonly<{
   query: string
   /** The evaluation interval of the rule's group. */
   intervalMs: number
+  /** The rule's range selectors that have so few samples that one more or less changes the result. */
   shortRanges: readonly ShortRange[]
 }>
 /** `timeMs` is a timestamp of the rule's group. `earlierMs` is how far back its evaluations are of interest. */
@@ -23,6 +25,7 @@ export async function compareRule(
   { timeMs, earlierMs }: RuleTimes,
   engines: Engines,
 ): Promise<Outcome> {
+  // If both results are empty, `compareExpression` compares the operands of the filter. `compareResults` does not.
   const outcome = await compareExpression(query, atInstant(timeMs), engines)
   if (isDifference(outcome)) return outcome
 

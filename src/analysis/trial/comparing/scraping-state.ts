@@ -1,11 +1,14 @@
-// What a trial scrapes and evaluates at one moment, and what it lacks only because it is a trial.
+// A trial runs Promhive beside a Prometheus. This is what the trial scrapes and evaluates at one moment, and what it
+// lacks only because it is a trial.
 import type { ActiveTarget, RuleGroupStatus, RuleStatus } from '../../../../protocols/bus/status.ts'
 import { featuresOf } from '../obstacles.ts'
 import type { PrometheusFacts } from '../source/prometheus.ts'
 import type { TargetPair } from './targets.ts'
 
 export type ScrapingState = Readonly<{
+  /** The version, flags and configuration of Prometheus. */
   facts: PrometheusFacts
+  /** The targets of both servers, each paired with its counterpart if it has one. */
   targets: readonly TargetPair[]
   /** The targets of Prometheus in the jobs of --skip-job. */
   skipped: readonly ActiveTarget[]
@@ -27,7 +30,7 @@ export function rulesWithoutPast({ groups, queriesWithoutPast }: ScrapingState):
 /** The names of the rules that lack earlier samples, and of those that depend on them. */
 export function impairedRules(state: ScrapingState): Set<string> {
   const rules = state.groups.flatMap((group) => group.rules)
-  // A first evaluation waits for as long as Prometheus is slow
+  // The health is `unknown` before a rule's first evaluation, which waits until Prometheus has sent the earlier samples
   const waiting = rules.filter(({ health }) => health === 'unknown')
   const impaired = new Set([...waiting, ...rulesWithoutPast(state)].map(({ name }) => name))
 

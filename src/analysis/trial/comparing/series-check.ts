@@ -1,4 +1,5 @@
-// Compares the label sets that both servers have stored for a target or a selector.
+// A trial runs Promhive (`ours`) beside a Prometheus (`theirs`). This compares the label sets that both servers have
+// stored for a target or a selector.
 //
 // The servers scrape at different moments, and series come and go. So a series that only one server has is at first a
 // suspect. It becomes a difference if, two intervals later, it has a newer sample and the other server still lacks it.
@@ -24,9 +25,11 @@ export type SeriesContext = Readonly<{
 /** `ours` has the series that only Promhive has, and `theirs` those that only Prometheus has. */
 export type SeriesMatch = Sides<readonly CurrentSeries[]> & Readonly<{ common: readonly CurrentSeries[] }>
 
+/** The outcome before the first verdict. As a doubt, it means that it is too early to compare a series. */
 export const waiting = notCompared('Waits for the series that the trial stores.')
 
 const suspectsMax = 500
+/** A difference names this many metrics as examples. */
 const namesMax = 3
 /** The time that a scrape's samples may take to be stored. */
 const marginMs = 2_000

@@ -1,6 +1,7 @@
-// Traces a stored series to its target or recording rule. From that, series-check.ts learns how often the series gets a
-// sample, and what may explain that only one server has it: the circumstances of the trial (a doubt), or a change
-// between versions. In a pair of targets, `own` is that of Promhive, and `other` that of Prometheus.
+// A trial runs Promhive beside a Prometheus. This traces a stored series to its target or recording rule. From that,
+// series-check.ts learns how often the series gets a sample, and what may explain that only one server has it: the
+// circumstances of the trial (a doubt), or a change between versions. In a pair of targets, `own` is that of Promhive,
+// and `other` that of Prometheus.
 import { largest } from '../../../core/base/extremes.ts'
 import { predates, type VersionChangeId } from '../../../config/version-changes/changes.ts'
 import { parseDuration } from '../../../core/model/duration.ts'
@@ -21,6 +22,7 @@ export function seriesContext(
   state: ScrapingState,
   changesAt: (key: string) => MetricChanges | undefined,
 ): SeriesContext {
+  // `facts` has the version and settings of Prometheus
   const { facts, groups, targets } = state
   const byInstance = Map.groupBy(targets, ({ own, other }) => instanceKey((own ?? other)!.labels))
   const targetsOf = (labels: Labels): readonly TargetPair[] => byInstance.get(instanceKey(labels)) ?? []
@@ -36,6 +38,7 @@ export function seriesContext(
 
   /** The version changes that could affect a series, whichever version Prometheus has. */
   const changesOf = (labels: Labels): VersionChangeId[] => {
+    // `ids` are the changes that affect this metric, and `unexplained` its series that differ for another reason
     const ofMetric = changesAt(instanceKey(labels))?.get(metricName(labels))
     if (ofMetric !== undefined && !ofMetric.unexplained.has(labelsKey(labels))) return [...ofMetric.ids]
     // Prometheus 3 rejects scrapes without a known Content-Type
@@ -55,6 +58,7 @@ export function seriesContext(
       )
     },
 
+    // `holder` is the only server that has the series: Promhive (`ours`) or Prometheus (`theirs`)
     doubt(labels, holder) {
       const sources = targetsOf(labels)
       const name = metricName(labels)

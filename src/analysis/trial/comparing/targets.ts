@@ -1,5 +1,6 @@
-// Compares the targets of Promhive (`ours`, `own`) and Prometheus (`theirs`, `other`), and the number of series in
-// their scrapes. The servers discover and scrape at different moments, so a mismatch counts only if it lasts.
+// For a trial, which runs Promhive beside a Prometheus: compares the targets of Promhive (`ours`, `own`) and Prometheus
+// (`theirs`, `other`), and the number of series in their scrapes. The servers discover and scrape at different moments,
+// so a mismatch counts only if it lasts.
 import type { ActiveTarget } from '../../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../../protocols/http/trial.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
@@ -51,6 +52,7 @@ export class TargetComparison {
   /** As of the last check. */
   pairs: TargetPair[] = []
   #mismatches = new Map<string, Mismatch>()
+  /** The time of the first check. */
   #firstMs: number | null = null
 
   /**
@@ -97,6 +99,7 @@ export class TargetComparison {
         this.pairs.push({ name, own, other, isSettled: true })
 
         const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
+        // The value of the series' only point; NaN if the series is missing
         const countIn = ({ counts }: Scraping): number => Number(counts.get(series)?.values().next().value)
         const ofCounts =
           own!.health === 'down'

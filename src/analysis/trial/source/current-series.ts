@@ -1,4 +1,5 @@
-// Reads the series that have not ended from both servers, each from its own storage.
+// A trial runs Promhive (`ours`) beside a Prometheus (`theirs`). This reads the current series of both, each from its
+// own storage: those with a sample in a recent window, whose last sample is no staleness marker.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -14,7 +15,7 @@ export type SeriesSources = Readonly<{
   signal: Cancellation
 }>
 
-/** The clock of Prometheus or of a target may be ahead. */
+/** Reads reach this far into the future, because the clock of Prometheus or of a target may be ahead. */
 const aheadMs = 600_000
 
 export async function readCurrentSeries(
@@ -25,6 +26,7 @@ export async function readCurrentSeries(
   const nowMs = Math.floor(clock.nowMs())
   const range = { startMs: nowMs - windowMs, endMs: nowMs + aheadMs }
   const theirs = await samples.read({ ...range, matchers }, signal)
+  // `latest` returns several parts, in columns. `isCheck` keeps the read from counting as a use of these metrics.
   const ours = await ownSeries().latest({ ...range, matchers: [matchers], limit: 0, isCheck: true }, new Read(signal))
 
   return {

@@ -14,6 +14,7 @@ export async function evaluationTimeOf(
   untilMs: number,
   prometheus: Pick<Prometheus, 'get'>,
 ): Promise<number> {
+  // The group has not been evaluated yet
   if (lastEvaluationMs === 0) return untilMs
 
   for (const selector of new Set(rules.flatMap(writtenSeries))) {
@@ -22,11 +23,13 @@ export async function evaluationTimeOf(
     if (newest === undefined) continue
 
     const timeMs = Math.round(Number(newest.value[1]) * 1000)
+    // Move by whole intervals to the last evaluation up to `untilMs`
     return timeMs + Math.floor((untilMs - timeMs) / intervalMs) * intervalMs
   }
   return untilMs
 }
 
+/** The selector of the series that a rule writes; none for an alerting rule without alerts. */
 function writtenSeries(rule: RuleStatus): string[] {
   const name = JSON.stringify(rule.name)
   if (rule.kind === 'recording') return [`{__name__=${name}}`]

@@ -1,5 +1,5 @@
-// All requests of a trial to Prometheus pass this client, which sends few at a time, and pauses when Prometheus is slow
-// or overloaded.
+// A trial runs Promhive beside a Prometheus in production. All its requests to that Prometheus pass this client, which
+// sends few at a time, and pauses when Prometheus is slow or overloaded.
 import { Cancel } from '../../../core/base/cancel.ts'
 import { Semaphore } from '../../../core/base/semaphore.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -7,11 +7,15 @@ import type { HttpClient } from '../../../core/ports/http.ts'
 import { pause } from '../../../core/ports/pause.ts'
 
 const concurrencyMax = 2
+/**
+ * After a response that takes this long or reports overload, all requests pause for as long as it took, or for this.
+ */
 const slowMs = 2_000
 const pauseMsMax = 30_000
 
 export function gentleClient(client: HttpClient, clock: Clock, onPause: (pauseMs: number) => void): HttpClient {
   const permits = new Semaphore(concurrencyMax)
+  // The end of the present pause, on the monotonic clock
   let resumeMs = 0
   return {
     async request(request) {

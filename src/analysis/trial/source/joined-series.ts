@@ -1,4 +1,5 @@
-// Joins the past of each series in Prometheus with its samples in the trial, because remote read lists a series once.
+// A trial runs Promhive beside a Prometheus, and reads the samples from before its start (`past`) from there. This
+// joins them with the trial's `own` samples of each series, because a response to remote read must list a series once.
 import { labelsKey, type Labels } from '../../../core/model/labels.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import type { SeriesChunks, SeriesColumns } from '../../../storage/shards/shared/operations.ts'
@@ -35,7 +36,7 @@ function columnsOf(parts: readonly SeriesColumns[]): SampleColumns {
   for (const { times, values, histograms } of parts) {
     const at = columns.length
     for (let i = 0; i < times.length; i++) columns.push(times[i]!, 0, histograms?.[i] ?? null)
-    // Copied as bits, so that staleness markers survive
+    // The values replace the zeros above. They are copied as bits, so that staleness markers survive
     columns.bits.set(new Uint32Array(values.buffer, values.byteOffset, times.length * 2), at * 2)
   }
   return columns

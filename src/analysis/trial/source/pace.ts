@@ -1,4 +1,5 @@
-// Runs the comparisons of a trial one at a time, and so slowly that they can go on for days.
+// Runs the comparisons of a trial (Promhive running beside a Prometheus) one at a time, and so slowly that they can go
+// on for days.
 //
 // The limit is an average rate of samples read from Prometheus. After each comparison, a pause keeps to that rate.
 import type { Cancellation } from '../../../core/base/cancel.ts'
@@ -14,6 +15,7 @@ const burstSamples = 250_000_000
 const durationMsOf = (samples: number): number => (1000 * samples) / samplesPerSecond
 
 export class Pace {
+  /** `count` is the number of samples read so far, and `max` is --max-samples. */
   readonly #samples: Pick<PrometheusSamples, 'count' | 'max'>
   readonly #clock: Clock
   readonly #signal: Cancellation

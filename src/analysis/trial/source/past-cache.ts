@@ -1,5 +1,6 @@
-// Keeps the samples from before the trial that rules read. They do not change, and the window of a rule only moves
-// forward, so Prometheus gets one request for each selector instead of one for each evaluation.
+// A trial runs Promhive beside a Prometheus, and its rules read the samples from before its start (the past) from
+// there. This cache keeps those samples. They do not change, and the window of a rule only moves forward, so Prometheus
+// gets one request for each selector instead of one for each evaluation.
 import type { ReadQuery } from '../../../../protocols/remote/read.ts'
 import { Cancel } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -9,6 +10,7 @@ import { flattenSeries } from '../../../storage/query/remote-read/flat-series.ts
 import type { FlatSeries } from '../../../storage/shards/shared/query-protocol.ts'
 import { hasCode, type PrometheusSamples } from './samples.ts'
 
+/** `series` has one element for each slice of time, in the form that storage workers read. `usedMs` is the last use. */
 type Entry = {
   readonly startMs: number
   readonly endMs: number
@@ -21,7 +23,7 @@ const bytesMax = 256 << 20
 /** Estimates of the memory that each series and each chunk takes besides its samples. */
 const seriesBytes = 200
 const chunkBytes = 21
-/** Longer than the usual intervals of rule groups. */
+/** An entry is dropped when it is unused for this long, which exceeds the usual intervals of rule groups. */
 const idleMsMax = 660_000
 /** Long windows are requested in slices, which bounds each response and the memory for parsing it. */
 const sliceMsMin = 86_400_000
@@ -88,6 +90,7 @@ export class PastCache {
     for (let startMs = query.startMs; startMs <= query.endMs; startMs += sliceMs) {
       const range = { startMs, endMs: Math.min(startMs + sliceMs - 1, query.endMs) }
       const series = await this.#samples.chunks({ ...query, ...range }, new Cancel())
+      // `isShared` puts the chunks into shared memory, so that workers read them without a copy
       const slice = flattenSeries(series, { ...range, isShared: true })
       reserve(slice.chunks.bytes.length + chunkBytes * slice.chunks.encodings.length + seriesBytes * series.length)
       slices.push(slice)

@@ -1,4 +1,4 @@
-// The HTTP API of the Prometheus that a trial runs beside.
+// A client for the HTTP API of the Prometheus beside which Promhive runs in a trial (`promhive try`).
 import { parse } from 'yaml'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import type { Cancellation } from '../../../core/base/cancel.ts'
@@ -14,7 +14,7 @@ export type PrometheusFacts = Readonly<{
   version: string
   flags: Readonly<Record<string, string>>
   configYaml: string
-  /** See `Prometheus.loadedAt`. */
+  /** When Prometheus last loaded its configuration, as its API writes that time; '' if it is unknown. */
   loadedAt: string
   jobNames: readonly string[]
   scrapeIntervalMs: number
@@ -53,6 +53,7 @@ export class Prometheus {
     const limits = { timeoutMs: requestTimeoutMs, bodyBytesMax, signal }
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
 
+    // The API for label values has no POST
     const { status, body } = await this.client.request(
       form.length > formLengthMax && !path.startsWith('label/')
         ? { ...limits, method: 'POST', url, headers, body: utf8Bytes(form) }
@@ -86,6 +87,7 @@ export class Prometheus {
     const flags = await this.get<PrometheusFacts['flags']>('status/flags')
     const { yaml: configYaml } = await this.get<{ yaml: string }>('status/config')
 
+    // The schema `failsafe` leaves all values as texts. `recordOf` and `textOf` give empty values for missing ones.
     const config = recordOf(parse(configYaml, { schema: 'failsafe' }))
     const global = recordOf(config['global'])
     const externalLabels = labelsFromObject(recordOf(global['external_labels']) as Record<string, string>)

@@ -1,4 +1,5 @@
-// Adds the series of Prometheus to all reads of a trial, up to the time at which the trial began to scrape.
+// A trial runs Promhive beside a Prometheus. This adds the series of Prometheus to all reads of the trial, up to the
+// time at which the trial began to scrape.
 //
 //   Prometheus  ● ● ● ● ● ●│○ ○ ○ ○     ○ only comparisons read these, and none of the trial's
 //   trial                  │ ● ● ● ●
@@ -36,6 +37,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
   const cache = new PastCache(samples, untilMs, clock)
   const readPast = async (query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> =>
     query.startMs > untilMs ? [] : samples.read({ ...query, endMs: Math.min(query.endMs, untilMs) }, signal)
+  // Reads the whole range of the query, in the form that storage workers take
   const readFlat = async (query: ReadQuery, signal: Cancellation): Promise<FlatSeries[]> =>
     query.startMs > query.endMs ? [] : [flattenSeries(await samples.chunks(query, signal), query)]
   const readForRule = async (query: ReadQuery): Promise<FlatSeries[]> =>
@@ -66,6 +68,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
           ),
         )
 
+      // A comparison of the two engines reads only the samples of Prometheus, also those from during the trial
       if (query.bucket?.isComparison === true) {
         const flat = await readAll((selector) => readFlat(selector, read.signal))
         // `localFromMs` after the end of each leaf hides the trial's own samples
@@ -102,6 +105,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
       )
     },
 
+    // The values of the label `name`, or the names of all labels if it is null
     async labelTexts(name, selection, read) {
       const found = await own.labelTexts(name, selection, read)
       if (selection.startMs > untilMs) return found
@@ -116,6 +120,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
     chunks: async (request, read) => [
       joinChunks(await readPast(request, read.signal), (await own.chunks(request, read)).flat()),
     ],
+    // Null makes the caller write the response itself, from the samples of `latest`
     federate: async (request, read) => (request.endMs > untilMs ? own.federate(request, read) : null),
     async latest(request, read) {
       if (request.endMs > untilMs) return own.latest(request, read)
@@ -141,6 +146,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
 export const hasEnded = ({ values }: SeriesColumns): boolean =>
   isStaleAt(new Uint32Array(values.buffer, values.byteOffset), values.length - 1)
 
+/** The last sample of each series. */
 function lastOf(all: readonly SeriesColumns[]): LatestResponse {
   return {
     labels: all.map(({ labels }) => labels),

@@ -1,4 +1,5 @@
-// Reads samples of Prometheus by remote read, within the trial's bound, and with the labels that its own queries see.
+// Reads samples by remote read from the Prometheus beside which Promhive runs in a trial, up to --max-samples. The
+// series have the labels that queries in Prometheus see.
 //
 // Remote read adds the external labels to every series that lacks them, and turns a matcher for one of them into a
 // matcher for its absence. Both are undone here. Where series also have such a label as their own, those with and
@@ -34,6 +35,7 @@ export class PrometheusSamples {
   readonly max: number
   /** The number of samples read so far. */
   count = 0
+  /** The external labels of Prometheus, and the names of those that some series also have as their own. */
   external: ExternalLabels = { externalLabels: [], storedExternal: [] }
   readonly #prometheus: Prometheus
 
@@ -92,6 +94,7 @@ export class PrometheusSamples {
 export const hasCode = (thrown: unknown, ...codes: readonly PromhiveError['code'][]): boolean =>
   thrown instanceof PromhiveError && codes.includes(thrown.code)
 
+/** The series for each of the request's queries. Prometheus responds with either chunks or samples. */
 function resultsOf({ status, headers, body }: HttpResponse, queries: number): ChunkedSeries[][] {
   const contentType = headers['content-type'] ?? ''
   if (status === 200 && contentType.startsWith(chunkedContentType)) return decodeFrames(body, queries, responseBytesMax)
@@ -112,6 +115,7 @@ function resultsOf({ status, headers, body }: HttpResponse, queries: number): Ch
   return results.map((series) => series.map((one) => ({ labels: one.labels, chunks: encodeChunks(columnsOf(one)) })))
 }
 
+/** A regular expression that matches exactly this text. */
 export const literalPattern = (text: string): string => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')
 
 /**
@@ -138,6 +142,7 @@ function partsOf(wanted: ReadQuery['matchers'], { externalLabels, storedExternal
   return parts
 }
 
+/** Removes the labels that have the same name and value in `pairs`. */
 function withoutPairs(labels: Labels, pairs: Labels): Labels {
   return pairs.length === 0
     ? labels

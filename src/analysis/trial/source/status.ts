@@ -80,6 +80,7 @@ function alertOf(alert: AlertData): AlertStatus {
   }
 }
 
+/** Sends a request to another part of the server. A channel is one kind of request, with its types. */
 type Request = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 
 /**
@@ -110,6 +111,7 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
       found.push({ target, entries: await prometheus.get('targets/metadata', { match_target: printLabels(target) }) })
     return found
   })
+  // `wanted` is the name of a metric, or '' for all
   const metadataOf = async (wanted: string): Promise<TargetMetadata[]> =>
     (await metadata()).map(({ target, entries }) => ({
       target,
