@@ -92,14 +92,14 @@ export class ReceiverCheck {
       if (this.#closed.has(key)) return true
       return this.#machineDependentAddress(route) !== null && (this.#openMs.get(key) ?? -Infinity) <= sinceMs
     }
-    await this.#openAmong(distinctRoutes(routes()).filter(isDue))
+    await this.#testRoutes(distinctRoutes(routes()).filter(isDue))
   }
 
   /** Tests all routes. If such a test is already running, waits for that one instead. */
   testAll(): Promise<void> {
     const { routes, clock } = this.#deps
     const startMs = clock.nowMs()
-    this.#testOfAll ??= this.#openAmong(distinctRoutes(routes()))
+    this.#testOfAll ??= this.#testRoutes(distinctRoutes(routes()))
       .then(() => void (this.#allTestedMs = startMs))
       .finally(() => (this.#testOfAll = null))
     return this.#testOfAll
@@ -107,7 +107,7 @@ export class ReceiverCheck {
 
   /** The routes that work from this node now, and that must therefore work from a new node too. */
   reachable(): Promise<ServerRoute[]> {
-    return this.#openAmong(distinctRoutes(this.#deps.routes()).slice(0, routesMax))
+    return this.#testRoutes(distinctRoutes(this.#deps.routes()).slice(0, routesMax))
   }
 
   /** The address by which a failure is reported; null if the route is the same from every machine. */
@@ -120,7 +120,7 @@ export class ReceiverCheck {
   }
 
   /** Tests these routes, remembers the results, and returns the open ones. */
-  async #openAmong(routes: readonly ServerRoute[]): Promise<ServerRoute[]> {
+  async #testRoutes(routes: readonly ServerRoute[]): Promise<ServerRoute[]> {
     let areOpen: boolean[] = []
     for (let start = 0; start < routes.length; start += connectionsMax) {
       const tests = routes.slice(start, start + connectionsMax).map((route) => this.#test(route))

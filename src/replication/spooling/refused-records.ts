@@ -134,7 +134,7 @@ export class RefusedRecords {
     const { membership, fenced, disk } = this.#deps
     const marker = this.#markerOf(shard)
     if (!disk.exists(marker)) {
-      if (!(await this.#mayBeEpochOfRelease(epoch))) return
+      if (!(await this.#mayBeMadeUpEpoch(epoch))) return
       replaceFile(disk, marker, new Uint8Array(0))
     }
 
@@ -155,7 +155,7 @@ export class RefusedRecords {
    * Whether departed-writers.ts may have made up this epoch. An epoch up to that of the previous run normally belongs
    * to a real run, unless this node has restarted while it was drained.
    */
-  async #mayBeEpochOfRelease(epoch: number): Promise<boolean> {
+  async #mayBeMadeUpEpoch(epoch: number): Promise<boolean> {
     const { membership } = this.#deps
     if (epoch > membership.previousEpoch || membership.wasDrained) return true
     await membership.refresh()
